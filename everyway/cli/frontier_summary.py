@@ -17,7 +17,7 @@ from everyway.api.shown_breaks import (
     needs_lasting_fault,
     only_lacks_majority,
 )
-from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
+from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing
 from everyway.counterexamples.explaining.explanation import explain_variant
 from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED
@@ -31,6 +31,7 @@ from everyway.reports.frontier_verdict import describe_outcome, states_bound, wh
 from everyway.reports.frontier_wording import (
     LineKind,
     advise_on_switches,
+    advise_on_waits,
     also_tried,
     commands,
     deciding_commands,
@@ -124,6 +125,7 @@ def printing_frontier(
     *,
     has_pictures: bool = False,
     recheck: str = "",
+    resume_command: str = "",
 ) -> Iterator[None]:
     """Print the result as JSON or as text, in which the output of the block comes before the verdict.
 
@@ -139,6 +141,7 @@ def printing_frontier(
         opening: what was printed before, and is left out.
         has_pictures: whether a diagram or a page is saved, so that neither is suggested.
         recheck: the command that finds the leading bug again.
+        resume_command: the command that continues the search; empty without a checkpoint.
     """
     if options.brief:
         print_json(frontier_in_brief(frontier, words, strength, recheck), ascii_only=options.ascii)
@@ -175,6 +178,7 @@ def printing_frontier(
     unstated = [one for one in frontier.findings if not (is_bound_stated and one.code == SEARCH_BOUNDED)]
     restrictions = _restrictions(frontier, is_verbose=options.verbose)
     unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
+    advises_resume = bool(resume_command) and _is_worth_resuming(frontier)
     remarks = {
         "recovery": recovery_lines(frontier),
         "undecided": undecided_faults(frontier, drawn) if rows(frontier) or not frontier.mistakes else (),
@@ -198,10 +202,13 @@ def printing_frontier(
             *advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes]),
             *advise_on_repairs(frontier),
             *advise_on_switches(frontier),
+            *advise_on_waits(frontier),
             *deciding_commands(frontier, words),
         ],
         "prove": proof,
-        "more": commands(frontier, words) if options.verbose else _hints(frontier, has_pictures=has_pictures),
+        "more": commands(frontier, words)
+        if options.verbose
+        else _hints(frontier, has_pictures=has_pictures, advises_resume=advises_resume),
     }
     summary = summarize_standings(frontier, out, drawn, is_verbose=options.verbose)
     if opening.table_from is not None:
@@ -217,6 +224,7 @@ def printing_frontier(
         runs=_runs(frontier, to_draw, explanation),
         remarks=remarks,
         recheck=recheck,
+        resume_command=resume_command if advises_resume else "",
         verdict=describe_outcome(frontier)
         if frontier.standings
         else "The model has no promises, so nothing was checked.",
@@ -279,10 +287,17 @@ def _changed_rows(earlier: Frontier, frontier: Frontier) -> list[Standing]:
     return [standing for standing in rows(frontier) if row(frontier, standing) not in printed]
 
 
-def _hints(frontier: Frontier, *, has_pictures: bool) -> list[str]:
+def _is_worth_resuming(frontier: Frontier) -> bool:
+    """Return whether a search without a bug has left something undecided, and had further checks to run."""
+    is_cut_short = frontier.ended_by in (Ending.MAX_WORK, Ending.MAX_SECONDS, Ending.INTERRUPT)
+    is_undecided = bool(frontier.scope.undecided) or frontier.outcome is Outcome.UNKNOWN
+    return is_cut_short and is_undecided and not frontier.mistakes
+
+
+def _hints(frontier: Frontier, *, has_pictures: bool, advises_resume: bool) -> list[str]:
     if frontier.mistakes:
         return [] if has_pictures else [MORE_HINT]
-    return ["--within 10m searches longer"] if frontier.scope.undecided else []
+    return ["--within 10m searches longer"] if frontier.scope.undecided and not advises_resume else []
 
 
 def _heading(frontier: Frontier) -> list[str]:

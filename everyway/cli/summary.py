@@ -74,6 +74,8 @@ class Summary:
     """Whether something is undecided that does not change the outcome."""
     recheck: str = ""
     """The command that finds the bug again."""
+    resume_command: str = ""
+    """The command that continues an unfinished search from its checkpoint."""
 
 
 @contextmanager
@@ -106,6 +108,9 @@ def print_body(summary: Summary, out: Console) -> None:
     if summary.recheck:
         say(out, "To test a fix, run the single check that finds this:", "dim")
         print_command(out, summary.recheck)
+    if summary.resume_command:
+        say(out, "To continue the search, run:", "dim")
+        print_command(out, summary.resume_command)
 
 
 def print_command(out: Console, command: str) -> None:

@@ -32,6 +32,7 @@ from everyway.explorer.engines.timed.search import DECIDED
 from everyway.explorer.mistakes.vacuity import cannot_occur, depends_on_runs
 from everyway.explorer.safeguards.audit import AUDIT_FAILED
 from everyway.explorer.safeguards.copies import MAX_COPIES
+from everyway.explorer.verdict import TOO_MANY_WAITS
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.arguments import adjustable_parameters, given_parameters, is_default
@@ -602,6 +603,13 @@ def advise_on_switches(frontier: Frontier) -> Iterator[str]:
         if isinstance(value, bool):
             option = f"--{'no-' if value else ''}{name.lstrip('_').replace('_', '-')}"
             yield f"the search has flipped a switch; to check only its default, add {option} --climb"
+
+
+def advise_on_waits(frontier: Frontier) -> Iterator[str]:
+    """Yield how to decide the promises whose waits were too many to follow, unless a bug comes first."""
+    notes = [standing.boundary_note for standing in frontier.standings if standing.is_partial]
+    if TOO_MANY_WAITS in notes and not frontier.mistakes:
+        yield "for fewer waits, set a smaller --bound or limit the open requests; either checks fewer runs"
 
 
 def whole_search_command(check: Check, words: Sequence[str], promises: Sequence[str]) -> str:

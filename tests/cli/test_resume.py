@@ -149,7 +149,9 @@ def test_a_search_resumed_with_spill_stays_on_disk(everyway, tmp_path):
 
 def test_an_automatic_search_resumes_as_one(everyway, tmp_path):
     folder = tmp_path / "kept"
-    everyway("check", "alternating-bit", "--within", "0s", "--on", 1, "--checkpoint", folder)
+    first = everyway("check", "alternating-bit", "--within", "0s", "--on", 1, "--checkpoint", folder)
+    assert "To continue the search, run:\neveryway resume " in first.stdout
+    assert str(folder) in first.stdout
     went_on = everyway("resume", folder, "--within", "0s", "--json")
     assert json.loads(went_on.stdout)["schema"] == "everyway-frontier/1"
     assert f"{STATES} is for a single check" in everyway.complaint("resume", folder, STATES, 5)

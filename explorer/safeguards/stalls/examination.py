@@ -26,7 +26,17 @@ from everyway.explorer.liveness.boundary import NOT_FOLLOWED
 from everyway.explorer.liveness.pending import Obligation, PendingStates, StoredGraph, StuckStates
 from everyway.explorer.safeguards.regions.region import OutOfWorkError, ReferenceRegion, Region
 from everyway.explorer.safeguards.regions.tables import WORK_PER_CALL, TableRegion
-from everyway.explorer.verdict import Outcome, Path, Stall, Unconfirmed, Verdict, Waits, as_path, weakest
+from everyway.explorer.verdict import (
+    TOO_MANY_WAITS,
+    Outcome,
+    Path,
+    Stall,
+    Unconfirmed,
+    Verdict,
+    Waits,
+    as_path,
+    weakest,
+)
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.action import is_repair
 from everyway.language.boundary import bound_of, own_boundary
@@ -260,7 +270,7 @@ def _describe(found: Followed) -> str:
     if found.is_backlog:
         return "a wider bound allows longer waits, as behind a longer queue, but no endless one was found"
     if found.waits is Waits.UNFOLLOWED:
-        return "the waits that leave the bound were too many to follow"
+        return TOO_MANY_WAITS
     if found.bound:
         return f"no progress in a fair run that gets longer with the bound, up to {found.bound}"
     return "no progress in a fair run that loops or stops beyond the bound"

@@ -1,6 +1,7 @@
 """A search that cannot end names what grows, and an open cell names the smaller instance that holds."""
 
 import math
+from types import SimpleNamespace
 
 import pytest
 from attrs import frozen
@@ -23,7 +24,8 @@ from everyway import (
     timeout,
 )
 from everyway.automatic.frontier.knowledge.bounding import Bounding
-from everyway.explorer.growth.parts import MessageCount, steadily_growing
+from everyway.automatic.frontier.results import undecided
+from everyway.explorer.growth.parts import GrowingPart, Growth, MessageCount, steadily_growing
 from everyway.reports.frontier_verdict import describe_outcome
 from everyway.reports.frontier_wording import deciding_commands, undecided_faults
 
@@ -144,3 +146,19 @@ def test_an_open_cell_names_a_smaller_instance_only_if_that_holds(monkeypatch, f
     found = search(Rounds(), 5, always(lambda world: world["A"].rounds >= fewest, name="enough"))
     assert found.undecided_reasons == {"duplicates": f"A.count keeps growing{note}"}
     assert found.mistakes == ()
+
+
+@pytest.mark.parametrize(
+    ("bounded", "reason"),
+    [("A.count", "the search ended before a complete check"), ("A.other", "A.count keeps growing")],
+)
+def test_growth_is_no_reason_once_the_part_has_a_bound(monkeypatch, bounded, reason):
+    growth = Growth("node A, field count", 9, "8", parts=(GrowingPart("A.count", (0, 1)),))
+    monkeypatch.setattr(undecided, "find_growth", lambda *_: growth)
+    bounding = Bounding()
+    bounding.is_enabled, bounding.parts = True, (GrowingPart(bounded, (0, 1)),)
+    ended = SimpleNamespace(
+        evidence=SimpleNamespace(boundary_notes={}, properties={}, bounding=bounding),
+        history=SimpleNamespace(unfinished_bounds={}),
+    )
+    assert undecided._limit_reached(ended, (1,)) == reason

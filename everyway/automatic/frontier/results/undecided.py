@@ -14,6 +14,7 @@ from everyway.invariants.machinery.property import PropertyKind
 
 HURRIED_PROBE_SECONDS = 1.0
 _HURRIED = (Ending.MAX_SECONDS, Ending.INTERRUPT)
+_ENDED_EARLY = "the search ended before a complete check"
 
 
 def why_undecided(climb: Climb, config: Configuration) -> str:
@@ -40,11 +41,18 @@ def _limit_reached(climb: Climb, config: Configuration) -> str:
     if bound := climb.history.unfinished_bounds.get(config):
         return f"no search finished, even while {bound}"
     if (growth := find_growth(climb, config)) is not None:
-        return f"{growth.name} keeps growing"
+        return _ENDED_EARLY if _has_chosen_bound(climb, growth) else f"{growth.name} keeps growing"
     results = climb.history.explicit.items()
     if any(result.is_cut and is_below(other, config) for other, result in results):
         return "too many states for the limits of this search"
-    return "the search ended before a complete check"
+    return _ENDED_EARLY
+
+
+def _has_chosen_bound(climb: Climb, growth: Growth) -> bool:
+    """Return whether the search has chosen a bound for the growing part, which is then no obstacle."""
+    bounding = climb.evidence.bounding
+    name = growth.parts[0].name if growth.parts else growth.name
+    return bounding.is_enabled and any(part.name == name for part in bounding.parts)
 
 
 def _smaller_instance(evidence: Evidence, config: Configuration) -> str:

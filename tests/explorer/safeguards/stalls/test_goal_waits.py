@@ -28,6 +28,7 @@ from everyway import (
 from everyway.api.compare import _decide as decide_other
 from everyway.cli.check_summary import printing_report
 from everyway.cli.frontier_grid import mark_of
+from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.explorer import Check, Waits
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
@@ -307,12 +308,15 @@ def test_compare_takes_a_partial_pass_for_no_verdict(monkeypatch):
     assert decide_other("ends", None, system, None, math.inf)[0] is Outcome.UNKNOWN
 
 
-def test_the_automatic_search_begins_its_verdict_with_a_partial_pass(monkeypatch):
+def test_the_automatic_search_begins_its_verdict_with_a_partial_pass(monkeypatch, capsys):
     allow_bounds_up_to(monkeypatch, 8)
     found = climb(Job(), bound="n=4", quick=True, max_work=1, workers=1)
     assert (found.outcome, mark_of(found, found["ends"])[0]) == (Outcome.HOLDS, "~")
     assert describe_outcome(found) == 'Undecided beyond the bound: "ends". No bug found while n ≤ 4.'
     assert evolve(found, is_strict=True).outcome is Outcome.VIOLATED
+    with printing_frontier(found, ReportOptions(), ["job.py"]):
+        pass
+    assert capsys.readouterr().out.count("set a smaller --bound") == 1
 
 
 def test_a_combined_promise_gets_the_worst_result_of_its_goals():
