@@ -30,6 +30,7 @@ from everyway.automatic.frontier.planning.requests import MAX_DEPTH, History, Re
 from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
 from everyway.automatic.frontier.planning.stages import samples, table
 from everyway.automatic.frontier.planning.state import VERDICT_WORK
+from everyway.automatic.frontier.results.merging import preview_of
 from everyway.cli.program import app
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
@@ -182,6 +183,17 @@ def test_safety_is_printed_once_as_soon_as_it_is_known(monkeypatch):
         CliRunner().invoke(app, ["check", f"{__file__}:LiveTerms", "--on", "1"]).stderr.split()
     )
     assert printed == 'so far no single fault breaks "natural" while server.term ≤ 2. The search goes on'
+
+
+@pytest.mark.parametrize(("name", "outcome"), [("natural", Outcome.HOLDS), ("live", Outcome.UNKNOWN)])
+def test_a_pass_under_more_faults_decides_the_safety_that_a_waiting_timer_has_left_open(name, outcome):
+    search = Climb(LiveTerms(), CheckTemplate(None, ()))
+    evidence, prop = search.evidence, search.evidence.properties[name]
+    waiting = Verdict(prop, Outcome.UNKNOWN, rests_on_boundary=True)
+    evidence.add_result(evidence.space.default, cut_result(verdicts=[waiting]))
+    passed = evolve(CheckResult.aborted(""), is_complete=True, verdicts=[Verdict(prop, Outcome.HOLDS)])
+    evidence.add_result(search.plan.state.cells[0], passed)
+    assert preview_of(search)[name].outcome is outcome
 
 
 def cut_result(**fields):

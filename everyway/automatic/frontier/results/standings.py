@@ -19,7 +19,7 @@ from everyway.automatic.frontier.space.inference import REPAIRABLE, REPAIRED_FAU
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
 from everyway.explorer.safeguards.copies import needs_copies
-from everyway.explorer.shrinking.violations import explain_violation
+from everyway.explorer.shrinking.violations import SAFETY, explain_violation
 from everyway.explorer.verdict import Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
@@ -44,7 +44,9 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         outcome, budgets = Outcome.HOLDS, evolve(budgets, checked=())
     weakest = weakest_at_boundary(evidence, prop.name)
     is_goal_unreached = evidence.space.default in evidence.boundary_notes.get(prop.name, {}).keys() - held
-    if is_goal_unreached:  # even if a fault leads to the goal
+    # A timer may have kept that check from deciding safety. A pass under more faults includes all of its runs.
+    is_covered = prop.kind in SAFETY and evidence.is_held(prop.name, evidence.space.default)
+    if is_goal_unreached and not is_covered:  # even if a fault leads to the goal
         outcome, budgets = Outcome.UNKNOWN, evolve(budgets, checked=())
     if any(one.is_mistake for one in breaks):
         outcome = Outcome.VIOLATED
