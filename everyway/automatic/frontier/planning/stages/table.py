@@ -157,9 +157,13 @@ def retry(state: PlanState) -> Batches:
 
 def _retries(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
     """Return longer explicit checks of the configurations that seem to be within reach."""
-    limit = _long_work(state)
-    if state.is_quick:  # it is content with a pass within a smaller bound
-        configs = filter(state.evidence.open_promises, configs)
+    evidence, limit = state.evidence, _long_work(state)
+    if (
+        state.is_quick
+    ):  # for progress it prefers a smaller bound, since the waits can take twice the limit again
+        configs = [
+            one for one in configs if lacks_safety(evidence, one) or not evidence.bounding.is_endless(one)
+        ]
     return explicit([config for config in configs if _expected_work(state, config) <= limit], limit)
 
 
