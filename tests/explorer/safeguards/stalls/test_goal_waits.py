@@ -1,13 +1,12 @@
 """The waits for a goal that leave the bound are searched, and no sample supports a pass."""
 
-import math
-
 import pytest
 from attrs import evolve, frozen
 
 from everyway import (
     Fairness,
     Kind,
+    Limits,
     Node,
     Observer,
     Outcome,
@@ -305,7 +304,7 @@ def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
 def test_compare_takes_a_partial_pass_for_no_verdict(monkeypatch):
     allow_bounds_up_to(monkeypatch, 8)
     system = Check.of(Job(), bound="n=4").system
-    assert decide_other("ends", None, system, None, math.inf)[0] is Outcome.UNKNOWN
+    assert decide_other("ends", None, system, None, Limits())[0] is Outcome.UNKNOWN
 
 
 def test_the_automatic_search_begins_its_verdict_with_a_partial_pass(monkeypatch, capsys):
