@@ -158,9 +158,8 @@ def retry(state: PlanState) -> Batches:
 def _retries(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
     """Return longer explicit checks of the configurations that seem to be within reach."""
     evidence, limit = state.evidence, _long_work(state)
-    if (
-        state.is_quick
-    ):  # for progress it prefers a smaller bound, since the waits can take twice the limit again
+    # For progress, a quick search prefers a smaller bound, since the waits can take twice the limit again.
+    if state.is_quick:
         configs = [
             one for one in configs if lacks_safety(evidence, one) or not evidence.bounding.is_endless(one)
         ]
