@@ -31,7 +31,8 @@ def searching(first: Sequence[Path], last: Sequence[str]) -> Iterator[list[str]]
         for folder in [*before, *after]:
             if folder in sys.path:
                 sys.path.remove(folder)
-        for name in [name for name in sys.modules if name not in loaded and "." not in name]:
+        # Another thread, such as the watchdog, may import a module meanwhile.
+        for name in [name for name in list(sys.modules) if name not in loaded and "." not in name]:
             file = Path(getattr(sys.modules[name], "__file__", None) or "")
             if any(folder in file.parents for folder in first) and shadows_module(name, file):
                 unload_shadowing_module(name)
