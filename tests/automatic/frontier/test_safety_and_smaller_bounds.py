@@ -30,7 +30,7 @@ from everyway.automatic.frontier.planning.requests import MAX_DEPTH, History, Re
 from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
 from everyway.automatic.frontier.planning.stages import samples, table
 from everyway.automatic.frontier.planning.state import VERDICT_WORK
-from everyway.automatic.frontier.results.merging import preview_of
+from everyway.automatic.frontier.results.merging import frontier_of, preview_of
 from everyway.cli.program import app
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
@@ -194,6 +194,16 @@ def test_a_pass_under_more_faults_decides_the_safety_that_a_waiting_timer_has_le
     passed = evolve(CheckResult.aborted(""), is_complete=True, verdicts=[Verdict(prop, Outcome.HOLDS)])
     evidence.add_result(search.plan.state.cells[0], passed)
     assert preview_of(search)[name].outcome is outcome
+
+
+@pytest.mark.parametrize(("level", "has_notice"), [(1, True), (2, False)])
+def test_a_lowered_bound_gets_its_notice_without_any_fault(level, has_notice):
+    search = Climb(Terms(), CheckTemplate(None, ()))
+    evidence, default = search.evidence, search.evidence.space.default
+    evidence.bounding.add_growth(default, NO_BOUND, probe_growth(evidence.check.system).parts)
+    evidence.held["natural"].add(default)
+    evidence.bounding.set_level("natural", default, level)
+    assert ("bound-lowered" in [finding.code for finding in frontier_of(search).findings]) == has_notice
 
 
 def cut_result(**fields):

@@ -165,7 +165,7 @@ def _smaller_bound(evidence: Evidence, impossible: Collection[str]) -> Iterator[
     if evidence.stated_level >= level:
         return
     faults = [axis for axis in evidence.axes if axis.is_fault and axis.name not in impossible]
-    cells = [evidence.space.alone(axis, axis.usual + 1) for axis in faults]
+    cells = [evidence.space.default, *(evidence.space.alone(axis, axis.usual + 1) for axis in faults)]
     names = [
         f"'{name}'"
         for name, prop in evidence.properties.items()
