@@ -5,7 +5,8 @@ import random
 from collections import deque
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
+from testkit.planning import keep_stages
 from testkit.random_cases import CAMPAIGN
 
 from everyway import (
@@ -25,6 +26,11 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
+from everyway.automatic.frontier.planning.stages import samples
+from everyway.automatic.frontier.planning.task_builder import TaskBuilder
+from everyway.automatic.frontier.space.budgets import only
+from everyway.explorer import Check
+from everyway.explorer.safeguards.audit import Audit
 from everyway.language.action import is_fault
 
 PHASES, LIMIT = 3, 2
@@ -115,7 +121,9 @@ def seeds(few, many):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(24, 400))
-def test_a_single_check_within_a_bound(seed):
+def test_a_single_check_within_a_bound(seed, monkeypatch):
+    if seed % 3 == 0:  # as in a large model, the search for lock-outs begins with the deepest states
+        monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination.EARLY_STATES", 0)
     model, faults = Counters(seed), Faults(losses=seed % 2)
     system = System(model, faults, timeouts="early")
     states = list(visit(system, list(system.initial()), LIMIT))
@@ -155,6 +163,59 @@ def test_the_automatic_search_claims_only_what_holds_within_its_bound(seed):
         if found["safe"].most_survived(kind):
             system = System(model, Faults(**{kind: 1}), timeouts="early")
             assert all(map(model.is_safe, visit(system, list(system.initial()), limit)))
+
+
+def stop_checks_at_random(monkeypatch, seed):
+    """Make the model seem large: under some faults, a check stops at once unless it has the smallest bound."""
+    costly_faults = random.Random(seed).sample(["losses", "duplicates", "crashes", "premature"], 2)
+    build = TaskBuilder.build
+
+    def build_with_limit(self, request, names, seconds):
+        task = build(self, request, names, seconds)
+        if task is None or request.rises == 1:
+            return task
+        if not any(getattr(task.faults, kind) for kind in costly_faults):
+            return task
+        return evolve(task, limits=evolve(task.limits, max_states=1))
+
+    monkeypatch.setattr(TaskBuilder, "build", build_with_limit)
+    monkeypatch.setattr(samples, "search_without_bound", lambda *_: iter(()))
+    keep_stages(monkeypatch, "single faults", "safety", "cheap cells", "the table", "smaller instances")
+
+
+@pytest.fixture
+def without_audits(monkeypatch):
+    monkeypatch.setattr("everyway.automatic.frontier.climb.audit_final_claims", lambda *_: None)
+    monkeypatch.setattr(
+        "everyway.explorer.decide.audit", lambda system, search, verdicts, *_, **__: Audit(tuple(verdicts))
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_audits")
+@pytest.mark.parametrize("timeouts", ["early", "late"])
+@pytest.mark.parametrize("seed", seeds(2, 60))
+def test_cells_with_different_bounds_are_each_searched_within_their_own(seed, timeouts, monkeypatch):
+    """The invariant records what it is asked about. A claimed state that it never saw could have been a violation."""
+    stop_checks_at_random(monkeypatch, seed)
+    model, seen = Counters(seed), set()
+
+    def view(world):
+        return tuple((world[name].phase, world[name].count, world.is_up(name)) for name in "ab")
+
+    def record(world):
+        seen.add(view(world))
+        return True
+
+    found = climb(model, always(record), timeouts=timeouts, within=math.inf, max_work=5, workers=1)
+    [standing] = found.standings
+    claims = [(kind, found.bound) for kind in found.kinds if standing.most_survived(kind)]
+    if standing.wider:
+        claims += [(kind, standing.wider.bound) for kind in standing.wider.survives]
+    for kind, bound in claims:
+        system = Check.of(model, faults=Faults(**only(kind, 1)), timeouts=timeouts, bound=bound).system
+        limit = dict(bound.limits).get("Counter.count", LIMIT + 2)
+        assert set(map(view, visit(system, list(system.initial()), limit))) <= seen, (kind, bound)
 
 
 @frozen
