@@ -238,27 +238,34 @@ class GoalWaits:
         result = results[-1]
         if result.waits is Waits.GROWING:
             wait = previous[seeds[result.seed]]
-            if self._is_backlog(wait, result.rise, doubling.doubled(self._bound, exits)):
+            if self._is_backlog(wait, result.rise, doubling, exits):
                 return Followed(Waits.UNFOLLOWED, result.bound, is_backlog=True)
         return result
 
-    def _is_backlog(self, wait: Wait, rise: int, wider: Bound) -> bool:
+    def _is_backlog(self, wait: Wait, rise: int, doubling: Doubling, exits: Sequence[Any]) -> bool:
         """Return whether a wait stops growing, once it has had as many rounds as the last doubling added.
 
         A wider bound lets a longer queue build up in the first rounds, but each queue is served. A livelock goes on
-        from any of its states, so a further doubling adds at least as many rounds as the last.
+        from any of its states, so a further doubling adds at least as many rounds as the last, and no bound
+        is wide enough for all runs to end.
         """
         self._region.max_work = self._region.work + self._max_work / 2
         state = next(suffix.state for suffix in wait.suffixes() if suffix.rounds <= wait.rounds - rise)
         search, rounds = self._search_from(np.array([state])), []
         with suppress(OutOfWorkError, ModelError):
-            for bound in (self._bound, wider):
+            for bound in (self._bound, doubling.doubled(self._bound, exits)):
                 search.extend(bound)
                 if search.fair_lasso() is not None:
                     return False
                 rounds.append(max((one.rounds for one in search.longest_waits().values()), default=0))
-            return 2 * (rounds[1] - rounds[0]) < rise
+            return 2 * (rounds[1] - rounds[0]) < rise or self._ends_later(search, doubling)
         return False
+
+    def _ends_later(self, search: WaitSearch, doubling: Doubling) -> bool:
+        """Return whether all runs of a search end within the doublings that were too large for all waits together."""
+        while len(search.exits) and not doubling.is_last:
+            search.extend(doubling.widen(self._region.states(search.exits)))
+        return not len(search.exits) and search.fair_lasso() is None
 
     def endless_run(self, state: Any) -> list[Any]:
         """Return the actions of a fair run from a state whose wait does not end; none if the work runs out."""

@@ -214,6 +214,17 @@ def test_a_backlog_that_builds_up_during_the_wait_is_neither_a_stall_nor_a_full_
     assert (verdict.outcome, verdict.waits) == (Outcome.HOLDS, Waits.UNFOLLOWED)
 
 
+@pytest.mark.parametrize(("last", "waits"), [(40, Waits.UNFOLLOWED), (10**6, Waits.GROWING)])
+def test_a_long_wait_that_ends_is_no_stall_although_other_waits_exhaust_the_work(monkeypatch, last, waits):
+    def steps(n, phase):
+        if phase == "healed":
+            return {"count": (n + 1, phase) if n < last else DONE}
+        return {"heal": (n, "healed"), "a": (n + 1, phase), "b": n > 8 and (n + 1, f"{phase} {n}")}
+
+    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.3)
+    assert waits_of(Steps(steps)) is waits
+
+
 def test_an_error_beyond_the_boundary_allows_no_full_pass():
     system = Steps(lambda n, phase: {"count": (range(1, 30)[n], phase), "end": DONE})
     assert waits_of(system) is Waits.UNFOLLOWED
