@@ -27,6 +27,10 @@ def recheck_of(frontier: Frontier, found: Break) -> Check:
     if isinstance(check.system, System) and not (faults.crashes or faults.partitions or faults.cuts):
         # The run may be from the search with fair repairs, but has nothing to repair.
         check = evolve(check, system=check.system.replace(fairness=frontier.check.system.fairness))
+    stall = found.verdict.stall
+    if stall is not None and stall.found_within:
+        # A bound around the whole run is wider. Its waits may be too many to follow, and the check would then pass.
+        return check.with_added_bound(stall.found_within)
     bound = frontier.check.bound
     if not is_library_model(check.system):
         # The bug may have ended the search before it saw what grows under these faults.

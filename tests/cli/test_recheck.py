@@ -13,6 +13,7 @@ from everyway import (
     always,
     choice,
     durable,
+    eventually,
     on,
     parameter,
     timeout,
@@ -137,3 +138,30 @@ def test_the_printed_check_finds_the_bug_and_ends_on_the_fix(everyway, model, op
     wrong = everyway("check", target, *arguments)
     assert (wrong.exit_code, "1 violated (kept)" in wrong.stdout) == (1, True)
     assert everyway("check", f"{target}Fixed", *arguments, "--max-states=20000").exit_code == 0
+
+
+@frozen
+class Candidate(Node):
+    can_crash = False
+    term: int = durable(0)
+    has_won: bool = durable(False)
+
+    @choice
+    def campaign(self):
+        if not self.has_won:
+            yield self.become(term=self.term + 1)
+            yield self.become(has_won=True)
+
+
+class Elections(Protocol):
+    def nodes(self):
+        return {"candidate": Candidate()}
+
+    def promises(self):
+        return [eventually(lambda world: world["candidate"].has_won, name="elected")]
+
+
+def test_the_check_of_a_stall_has_the_bound_from_which_it_was_found(everyway):
+    result = everyway("check", f"{__file__}:Elections", "--on=1", "--max-work=2")
+    assert result.exit_code == 3
+    assert "--bound candidate.term=2 " in result.stdout

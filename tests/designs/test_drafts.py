@@ -5,11 +5,13 @@ Each file in ``drafts/`` has a model ``Right``, most have ``Wrong``, and a last 
 - ``FAULTS``: the budgets under which ``Right`` keeps all promises, and the bug shows.
 - ``BOUND``: a bound under which a single check ends.
 - ``BREAKS`` or ``STALLS``: the promise that ``Wrong`` violates, or for which it makes no progress beyond any bound.
+- ``UNFOLLOWED``, rarely: why some other fault gives ``Right`` too many waits to follow.
 """
 
 import json
 import math
 import runpy
+import shlex
 from pathlib import Path
 
 import pytest
@@ -80,6 +82,10 @@ def test_plain_check_shows_the_bug_or_states_its_bound(name, version):
     if version == "Wrong":
         assert report["verdict"].startswith("Bug found" if "BREAKS" in draft else "Undecided")
         assert draft.get("BREAKS", draft.get("STALLS")) in report["verdict"]
+        recheck = shlex.split(report["recheck"])[1:]
+        assert CliRunner().invoke(app, recheck, catch_exceptions=False).exit_code == code, recheck
+    elif "UNFOLLOWED" in draft:
+        assert report["verdict"].startswith("Undecided beyond the bound")
     else:
         assert "Undecided" not in report["verdict"]
 

@@ -249,7 +249,7 @@ class _Examination:
         return self._stalled(path, why, Stall(lockout.region))
 
     def _stalled(self, path: Path | None, why: str, stall: Stall) -> Verdict:
-        stall = evolve(stall, obligation=self._position)
+        stall = evolve(stall, obligation=self._position, found_within=bound_of(self._system))
         run = Verdict(self._verdict.property, Outcome.VIOLATED, path, is_shortest=False, why=why, stall=stall)
         copies = self._system.copy_bound if isinstance(self._system, System) else 1
         unconfirmed = Unconfirmed(evolve(run, waits=Waits.GROWING), copies)
