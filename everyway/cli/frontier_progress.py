@@ -16,7 +16,7 @@ from everyway.support.glyphs import with_ascii_symbols
 from everyway.support.naming import counted
 from everyway.support.printable import printable
 
-from .progress import spinner
+from .progress import spinner, stopping_for_input
 from .terminal import console, supports_unicode
 
 if TYPE_CHECKING:
@@ -153,7 +153,7 @@ def search_progress(*, is_wanted: bool, ascii_only: bool) -> Iterator[SearchProg
 
     out = Console(file=sys.stderr)
     # Without a refresh thread, the workers are forked from a process with one thread.
-    with Live(console=out, transient=True, auto_refresh=False) as live:
+    with Live(console=out, transient=True, auto_refresh=False) as live, stopping_for_input(live.stop):
         yield SearchProgress(live, ascii_only=ascii_only or not supports_unicode(out))
 
 

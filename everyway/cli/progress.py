@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import Protocol
+from typing import Protocol, TextIO, cast
 
 from everyway.explorer import Growth, ProgressCallback, Statistics
 from everyway.explorer.control.memory import format_size
@@ -30,6 +30,34 @@ class ShowStatus(Protocol):
         """Show a line, cut to the terminal's width, with optional advice below it."""
 
 
+class _WatchedInput:
+    """An input stream that calls a function before it is read. Line editors begin by asking for ``fileno``."""
+
+    def __init__(self, stream: TextIO, before_reading: Callable[[], None]) -> None:
+        self._stream = stream
+        self._before_reading = before_reading
+        self._outputs: set[TextIO] = set()
+
+    def __getattr__(self, name: str) -> object:
+        if name in ("fileno", "read", "readline"):
+            # ``input()`` only borrows these streams, and CPython crashes if the function replaces and so frees them.
+            self._outputs.update((sys.stdout, sys.stderr))
+            self._before_reading()
+        return getattr(self._stream, name)
+
+
+@contextmanager
+def stopping_for_input(stop_display: Callable[[], None]) -> Iterator[None]:
+    """Stop a display when a debugger reads the terminal. It would overwrite the prompt and what the user types."""
+    original = sys.stdin
+    if original is not None:
+        sys.stdin = cast(TextIO, _WatchedInput(original, stop_display))
+    try:
+        yield
+    finally:
+        sys.stdin = original
+
+
 @contextmanager
 def spinner(first_line: str, *, is_wanted: bool = True) -> Iterator[ShowStatus | None]:
     """Show a spinner until the context ends. Yield None if it is not wanted or stderr is not a terminal."""
@@ -41,7 +69,8 @@ def spinner(first_line: str, *, is_wanted: bool = True) -> Iterator[ShowStatus |
     from rich.text import Text
 
     out = Console(stderr=True)
-    with Status(first_line, console=out, spinner="dots" if has_symbols(out.encoding) else "line") as status:
+    status = Status(first_line, console=out, spinner="dots" if has_symbols(out.encoding) else "line")
+    with status, stopping_for_input(status.stop):
 
         def show(line: str, advice: str = "") -> None:
             lines = [Text(printable(line), no_wrap=True, overflow="ellipsis")]

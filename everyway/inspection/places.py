@@ -11,7 +11,7 @@ from traceback import walk_tb
 from types import FrameType
 from typing import Any, ParamSpec, TypeVar
 
-from everyway.support.errors import EverywayError, ModelError, Place
+from everyway.support.errors import EverywayError, ModelError, Place, describe_failure, is_debugger_quit
 
 from .ownership import Owner, owner_of
 
@@ -30,6 +30,8 @@ def forbid_exit() -> Iterator[None]:
         place = place_in_model(error)
         if not place:
             raise
+        if is_debugger_quit(error):
+            raise ModelError(f"{place}: {describe_failure(error)}.", place=origin(error)) from error
         raise ModelError(
             f"{place}: the model ends the program (SystemExit: {error.code}), which would be mistaken for a verdict.\n"
             f"Raise another exception if something is wrong; a handler that has nothing to do returns None.",

@@ -90,11 +90,19 @@ class NoTerminalError(UsageError):
     """The user's code reads the standard input in a worker process, as a debugger does."""
 
 
+def is_debugger_quit(error: BaseException) -> bool:
+    """Return whether an exception is a debugger's command to quit. Since Python 3.14, pdb calls ``sys.exit``."""
+    from bdb import BdbQuit
+    from traceback import walk_tb
+
+    if isinstance(error, SystemExit):
+        return any(frame.f_globals.get("__name__") == "pdb" for frame, _ in walk_tb(error.__traceback__))
+    return isinstance(error, BdbQuit)
+
+
 def is_from_debugger(error: BaseException) -> bool:
     """Return whether an error has arisen because a debugger was quit, or had no terminal."""
-    from bdb import BdbQuit
-
-    if isinstance(error, BdbQuit | NoTerminalError):
+    if is_debugger_quit(error) or isinstance(error, NoTerminalError):
         return True
     return error.__cause__ is not None and is_from_debugger(error.__cause__)
 
@@ -106,7 +114,7 @@ def describe_exception(error: BaseException) -> str:
 
 def describe_failure(error: BaseException) -> str:
     """Return how a call of the user's code has ended, as the words that follow the function's name."""
-    if type(error).__name__ == "BdbQuit":
+    if is_debugger_quit(error):
         return "stopped because the debugger was quit"
     return f"raised {describe_exception(error)}"
 

@@ -371,7 +371,7 @@ def instrumented_code(function: FunctionType) -> CodeType | None:
     return found
 
 
-_FRAME_FUNCTIONS = frozenset({"super", "locals", "globals", "vars", "dir", "eval", "exec"})
+_FRAME_FUNCTIONS = frozenset({"super", "locals", "globals", "vars", "dir", "eval", "exec", "breakpoint"})
 """Functions that inspect the caller's frame."""
 
 
