@@ -39,6 +39,8 @@ _PRINTED_MESSAGES = "messages on a link"
 _SEPARATOR = re.compile(r",|\sand\s")
 _LENGTH = re.compile(r"len\((.+)\)")
 _INNER = re.compile(r"(.+)(\.\w+|\[[0-9]+\])")
+_KEYED = re.compile(r"(.+?)\[[^0-9\]]")
+_SEGMENT = re.compile(r"[.\[]?[^.\[]+")
 _NUMBER = re.compile(r"[0-9]{1,18}")
 MAX_POSITIONS = 4
 """A tuple of up to this many items is taken for a record, and a longer one for a collection."""
@@ -95,6 +97,8 @@ NO_BOUND = Bound()
 
 def _parse_limit(text: str) -> tuple[str, float]:
     name, _, number = (word.strip() for word in re.sub("≤|<=", "=", text).rpartition("="))
+    if name.endswith((">", "=", "!")):
+        raise UsageError(f"a bound is an upper limit, as in client.attempt=4, not '{text}'.")
     if name == _PRINTED_MESSAGES:
         name = MESSAGES
     if name and re.fullmatch(r"-?[0-9]{1,30}", number):
@@ -207,10 +211,23 @@ class StateParts:
         for name, _ in bound.limits:
             length = _LENGTH.fullmatch(name)
             if not any(self._readers(part := length[1] if length else name)):
-                known = self.names()
-                raise UsageError(
-                    f"bound: the state has no part '{part}'.{did_you_mean(part, known)} Known: {', '.join(known)}."
-                )
+                raise UsageError(f"bound: {self._describe_unknown(part)}")
+
+    def _describe_unknown(self, part: str) -> str:
+        keyed = _KEYED.match(part)
+        if keyed and any(self._readers(keyed[1])):
+            return (
+                f"'{part}' names a key, but a bound can name only a field or a position. "
+                f"Bound all of {keyed[1]}, or make it a record."
+            )
+        known = self.names()
+        # A suggestion keeps what follows the declared name, because the whole value has another size.
+        segments = _SEGMENT.findall(part)
+        suggestions = []
+        for name in known:
+            inner = [] if name == MESSAGES else segments[len(_SEGMENT.findall(name)) :]
+            suggestions.append("".join([name, *inner]))
+        return f"the state has no part '{part}'.{did_you_mean(part, suggestions)} Known: {', '.join(known)}."
 
     @property
     def _message_classes(self) -> list[type]:

@@ -5,7 +5,7 @@ from typing import NamedTuple
 import pytest
 from attrs import frozen
 
-from everyway import Node, Outcome, Protocol, always, check, choice, durable
+from everyway import Node, Outcome, Protocol, UsageError, always, check, choice, durable
 from everyway.language.semantics.bound import Bound
 
 
@@ -54,3 +54,19 @@ def test_an_inner_part_that_may_appear_later_gets_a_warning(caplog, name):
 def test_a_field_of_a_named_tuple_is_bounded_by_name_or_position(caplog, name):
     report = check(Versions(), bound={name: 2})
     assert (report.outcome, report.statistics.states, caplog.messages) == (Outcome.HOLDS, 5, [])
+
+
+@pytest.mark.parametrize(
+    ("bound", "message"),
+    [
+        ("store.rwo[0]=2", "Did you mean 'store.row[0]'?"),
+        ("stor.row.version=2", "Did you mean 'store.row.version'?"),
+        ("store.row['version']=2", "names a key, but a bound can name only a field or a position"),
+        ("store.row >= 2", "a bound is an upper limit"),
+        ("store.row == 2", "a bound is an upper limit"),
+    ],
+)
+def test_the_advice_on_a_wrong_bound_can_be_followed(bound, message):
+    with pytest.raises(UsageError) as raised:
+        check(Versions(), bound=bound)
+    assert message in str(raised.value)
