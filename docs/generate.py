@@ -12,16 +12,19 @@ Run ``python docs/generate.py TARGET...``; without a target it makes all but ``s
 from __future__ import annotations
 
 import argparse
-import os
 import re
 import subprocess
 import sys
 import tempfile
+from contextlib import chdir
 from pathlib import Path
+
+from typer.testing import CliRunner
 
 from everyway.claims import CLAIMS, SYSTEMS, Claim
 from everyway.claims.claim import Ruling
 from everyway.claims.references import REFERENCES
+from everyway.cli.program import app
 from everyway.docs import state_counts
 from everyway.docs.library_page import library_page
 from everyway.docs.listings import stages
@@ -120,12 +123,12 @@ def _draw(picture: Path, command: str, *options: str) -> None:
             Path(folder, saved).write_text(code, encoding="utf-8")
             command = command.replace(file[0], saved)
         drawn = Path(folder, picture.name)
-        words = [sys.executable, "-m", "everyway", *command.split(), *options, str(drawn)]
-        # An installed dot would lay out graphs differently from the pinned WebAssembly build.
-        environment = {**os.environ, "PATH": folder}
-        subprocess.run(words, check=False, stdout=subprocess.DEVNULL, cwd=folder, env=environment)
+        words = [*command.split(), *options, str(drawn)]
+        with chdir(folder):
+            # An installed dot would lay out graphs differently from the pinned WebAssembly build.
+            result = CliRunner().invoke(app, words, env={"PATH": folder}, catch_exceptions=False)
         if not drawn.exists():
-            sys.exit(f"`everyway {command}` did not draw {picture.name}.")
+            sys.exit(f"`everyway {command}` did not draw {picture.name}.\n{result.stderr}")
         picture.write_bytes(drawn.read_bytes())
 
 

@@ -52,7 +52,7 @@ COMMANDS = {
     "everyway-prove-protocol/1": ["prove --model gray-lamport --json"],
     "everyway-prove/1": ["prove 2pc --json", "prove 2pc --variant abort-after-yes --json"],
     "everyway-invariant/1": ["prove 2pc --find-invariant --json"],
-    "everyway-prove-cap/1": ["prove cap --max-seconds 3 --json"],
+    "everyway-prove-cap/1": ["prove-cap --states 1 --json"],
     "Lists without a schema": ["prove --json", "symbolic gray-lamport --managers 2 --json"],
 }
 KEYED_BY_THE_MODEL = {

@@ -112,6 +112,7 @@ def test_a_fault_is_replayed_without_an_unlimited_look_ahead(monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_a_bug_at_the_end_of_a_long_run_is_found(monkeypatch):
     monkeypatch.setattr(sample_limits, "LONG_OVERRUN", 1)
     monkeypatch.setattr(sample_limits, "SHORT_OVERRUN", 1)

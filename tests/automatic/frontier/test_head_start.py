@@ -46,6 +46,7 @@ def test_only_the_same_search_with_the_same_limit_is_reused(asked, is_reused):
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_two_workers_do_the_same_checks_as_one():
     alone, together = (
         climb("2pc", "agreement", within=math.inf, max_work=100, workers=workers) for workers in (1, 2)
