@@ -1,8 +1,10 @@
 """Breadth-first and depth-first search of a transition system.
 
 This is the core of an explicit-state model checker: take a state from the queue, compute its successors, and queue
-those that are new. The two searches differ only in the end of the queue that they take from. ``reference.py`` runs this
-search with a ``Visitor`` that evaluates the properties, and every other engine is tested against the result.
+those that are new. The two searches differ only in the end of the queue that they take from.
+
+``engines/reference/exploration.py`` runs this search with a ``Visitor`` that evaluates the properties, and every other
+engine is tested against the result.
 
 >>> search = StateSearch(lambda number: [("add", (number + 1) % 8), ("double", number * 2 % 8)])
 >>> search.run([1], "bfs")

@@ -1,7 +1,7 @@
 """Purity: checks that predicates, observers and plain systems depend on nothing but their arguments.
 
 Every handler call is repeated (``semantics/behaviour.py``). Predicates run on many more states, and repeating
-them all would double the time of a check. So they are repeated on a sample (``sample.py``). Dependence on set order or
+them all would double the time of a check. So they are repeated on the audit's sample. Dependence on set order or
 on a clock is missed if it shows only outside this sample. Changes to variables outside the state are always detected.
 """
 

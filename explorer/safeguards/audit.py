@@ -1,8 +1,8 @@
 """The audit: repeats a part of a search with the reference semantics, before its result is reported.
 
 The engines rely on caches, split variables, symmetry and reductions. The audit uses none of them. On a sample
-(``sample.py``) it evaluates each *claim*: a property that holds, or a ``possible`` that was never reached. It also asks
-the engine whether it has covered the sample's states. The purity check runs on the same sample.
+(``engines/reference/sample.py``) it evaluates each *claim*: a property that holds, or a ``possible`` that was never
+reached. It also asks the engine whether it has covered the sample's states. The purity check runs on the same sample.
 """
 
 from __future__ import annotations
