@@ -250,8 +250,9 @@ class GoalWaits:
         is wide enough for all runs to end.
         """
         self._region.max_work = self._region.work + self._max_work / 2
-        state = next(suffix.state for suffix in wait.suffixes() if suffix.rounds <= wait.rounds - rise)
-        search, rounds = self._search_from(np.array([state])), []
+        # A round begins exactly here. From the next state, a single further step might complete one more.
+        *_, start = (suffix for suffix in wait.suffixes() if suffix.rounds > wait.rounds - rise)
+        search, rounds = self._search_from(np.array([start.state])), []
         with suppress(OutOfWorkError, ModelError):
             for bound in (self._bound, doubling.doubled(self._bound, exits)):
                 search.extend(bound)

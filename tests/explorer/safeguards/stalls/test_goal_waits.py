@@ -7,6 +7,7 @@ from everyway import (
     Fairness,
     Kind,
     Limits,
+    Message,
     Node,
     Observer,
     Outcome,
@@ -22,6 +23,7 @@ from everyway import (
     eventually,
     eventually_always,
     leads_to,
+    on,
     timeout,
 )
 from everyway.api.compare import _decide as decide_other
@@ -223,6 +225,45 @@ def test_a_long_wait_that_ends_is_no_stall_although_other_waits_exhaust_the_work
 
     monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.3)
     assert waits_of(Steps(steps)) is waits
+
+
+class Attempt(Message):
+    number: int
+
+
+@frozen
+class Retrying(Node):
+    number: int = durable(0)
+    is_done: bool = durable(False)
+
+    @timeout
+    def retry(self):
+        if not self.is_done:
+            return self.become(number=self.number + 1).send("echo", Attempt(self.number + 1))
+
+    @on(Attempt)
+    def finish(self, attempt):
+        if attempt.number == self.number:
+            return self.become(is_done=True)
+
+
+class Echo(Node):
+    @on(Attempt)
+    def answer(self, attempt, sender):
+        return self.send(sender, attempt)
+
+
+class Retries(Protocol):
+    fairness = Fairness(heals="weak")
+
+    def nodes(self):
+        return {"client": Retrying(), "echo": Echo()}
+
+
+def test_a_round_that_the_first_bound_has_cut_short_is_not_counted_twice(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.2)
+    finishes = eventually(lambda world: world["client"].is_done)
+    assert waits_of(Retries(), finishes, cuts=1, bound={"client.number": 1}) is Waits.UNFOLLOWED
 
 
 def test_an_error_beyond_the_boundary_allows_no_full_pass():
