@@ -1,6 +1,6 @@
-"""Validates a bound on a field inside a value, such as ``store.row.version``.
+"""Validates a bound on a field inside a value, such as ``store.row.version``, and the type of a bounded value.
 
-No declaration lists such fields, so they are looked up in the first states of the model.
+No declaration lists these, so they are looked up in the first states of the model.
 """
 
 from __future__ import annotations
@@ -24,6 +24,10 @@ def validate_inner_bounds(system: TransitionSystem) -> None:
         return
     parts = parts_of(system)
     for name, _ in bound_of(system).limits:
+        # The first test spares a valid bound the copy of the system.
+        is_suspect = any(parts.has_no_size(name, state) for state in islice(system.initial(), 1))
+        if is_suspect and all(parts.has_no_size(name, state) for state in _first_states(system)):
+            _warn(f"'{name}' is a Boolean or the length of a number, so this limit bounds nothing.")
         for outer, inner in parts.inner_steps(name):
             seen: set[str] = set()
             for state in _first_states(system):
@@ -36,16 +40,18 @@ def validate_inner_bounds(system: TransitionSystem) -> None:
 
 
 def _report_unseen(outer: str, inner: str, seen: list[str]) -> None:
-    import logging  # slow to import, and rarely needed
-
     known = f" Known: {', '.join(seen)}." if seen else ""
     prefix = f"{outer}."
     fields = [name.removeprefix(prefix) for name in seen if name.startswith(prefix)]
     if hint := did_you_mean(inner.removeprefix(prefix), fields):
         raise UsageError(f"bound: the state has no part '{inner}'.{hint}{known}")
-    logging.getLogger("everyway").warning(
-        "bound: the first states have no part '%s', so this limit may bound nothing.%s", inner, known
-    )
+    _warn(f"the first states have no part '{inner}', so this limit may bound nothing.{known}")
+
+
+def _warn(text: str) -> None:
+    import logging  # slow to import, and rarely needed
+
+    logging.getLogger("everyway").warning("bound: %s", text)
 
 
 def _first_states(system: TransitionSystem) -> Iterator[Any]:

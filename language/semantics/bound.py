@@ -99,6 +99,10 @@ def _parse_limit(text: str) -> tuple[str, float]:
     name, _, number = (word.strip() for word in re.sub("≤|<=", "=", text).rpartition("="))
     if name.endswith((">", "=", "!")):
         raise UsageError(f"a bound is an upper limit, as in client.attempt=4, not '{text}'.")
+    if re.search(r"=\s*[0-9]+[\s;]", name):
+        raise UsageError(
+            f"separate the limits of a bound by commas, as in client.attempt=4,messages=3, not '{text}'."
+        )
     if name == _PRINTED_MESSAGES:
         name = MESSAGES
     if name and re.fullmatch(r"-?[0-9]{1,30}", number):
@@ -181,6 +185,12 @@ class StateParts:
         """Return whether a part has a value in some state."""
         return any(list(read(state)) for read in self._readers(name))
 
+    def has_no_size(self, name: str, state: Any) -> bool:
+        """Return whether a part is a Boolean in some state, or the length of a number. Both measure 0."""
+        length = _LENGTH.fullmatch(name)
+        values = [value for read in self._readers(length[1] if length else name) for value in read(state)]
+        return bool(values) and all(isinstance(value, Real if length else bool) for value in values)
+
     def inner_steps(self, name: str) -> list[tuple[str, str]]:
         """Return the way from a declared part to a name inside its values, as pairs of an outer and an inner name."""
         length = _LENGTH.fullmatch(name)
@@ -221,6 +231,8 @@ class StateParts:
                 f"Bound all of {keyed[1]}, or make it a record."
             )
         known = self.names()
+        if complete := [name for name in known if part in name.split(".")]:
+            return f"the state has no part '{part}'. Name one of: {', '.join(complete)}."
         # A suggestion keeps what follows the declared name, because the whole value has another size.
         segments = _SEGMENT.findall(part)
         suggestions = []

@@ -16,6 +16,8 @@ class Row(NamedTuple):
 @frozen
 class Store(Node):
     row: Row | None = durable(None)
+    is_open: bool = durable(True)
+    capacity: int = durable(1)
 
     @choice
     def write(self):
@@ -62,6 +64,8 @@ def test_a_field_of_a_named_tuple_is_bounded_by_name_or_position(caplog, name):
         ("store.rwo[0]=2", "Did you mean 'store.row[0]'?"),
         ("stor.row.version=2", "Did you mean 'store.row.version'?"),
         ("store.row['version']=2", "names a key, but a bound can name only a field or a position"),
+        ("row=2", "Name one of: store.row."),
+        ("store.row=2 messages=3", "separate the limits of a bound by commas"),
         ("store.row >= 2", "a bound is an upper limit"),
         ("store.row == 2", "a bound is an upper limit"),
     ],
@@ -70,3 +74,11 @@ def test_the_advice_on_a_wrong_bound_can_be_followed(bound, message):
     with pytest.raises(UsageError) as raised:
         check(Versions(), bound=bound)
     assert message in str(raised.value)
+
+
+@pytest.mark.parametrize("name", ["store.is_open", "len(store.capacity)"])
+def test_a_limit_on_what_has_no_size_gets_a_warning(caplog, name):
+    check(Versions(), bound={name: 2}, max_states=5)
+    assert caplog.messages == [
+        f"bound: '{name}' is a Boolean or the length of a number, so this limit bounds nothing."
+    ]
