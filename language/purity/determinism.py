@@ -371,7 +371,7 @@ def instrumented_code(function: FunctionType) -> CodeType | None:
     return found
 
 
-_FRAME_FUNCTIONS = frozenset({"super", "locals", "globals", "vars", "dir", "eval", "exec", "breakpoint"})
+_FRAME_FUNCTIONS = frozenset({"super", "locals", "globals", "vars", "dir", "eval", "exec"})
 """Functions that inspect the caller's frame."""
 
 
@@ -382,6 +382,11 @@ class _Instrumenter(ast.NodeTransformer):
         self._discarded = set(discarded)
 
     def visit(self, node: ast.AST) -> Any:
+        match node:
+            case ast.Call(
+                ast.Name("breakpoint") | ast.Attribute(ast.Name("pdb" | "ipdb"), "set_trace"), [], []
+            ):
+                return node  # the debugger would stop in a wrapper
         changed = super().visit(node)
         if isinstance(node, ast.expr) and node in self._discarded:
             return self._hook_call(

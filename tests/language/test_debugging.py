@@ -51,6 +51,18 @@ def test_a_handler_is_not_called_again_after_the_debugger_was_quit(capsys):
     assert capsys.readouterr().out == "(Pdb) q\n"
 
 
+def test_a_promise_is_not_evaluated_again_after_the_debugger_was_quit(capsys):
+    def is_zero(world):
+        if world["counter"].count:
+            print("(Pdb) q")
+            raise BdbQuit
+        return True
+
+    with pytest.raises(ModelError, match="'is zero' stopped because the debugger was quit"):
+        check(Counting(), always(is_zero), max_depth=1)
+    assert capsys.readouterr().out == "(Pdb) q\n"
+
+
 @frozen
 class Paused(Counter):
     @choice

@@ -17,7 +17,7 @@ import numpy as np
 
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.reads import Read
-from everyway.support.errors import ModelError
+from everyway.support.errors import ModelError, is_from_debugger
 
 from . import kernel
 from .arrays import NONE, GrowingArray, RowSet
@@ -242,7 +242,9 @@ class PropertyCache:
             for worlds, action, is_renamed in inputs:
                 try:
                     answers.append(ask(results, worlds, action))
-                except ModelError:
+                except ModelError as error:
+                    if is_from_debugger(error):
+                        raise
                     if not is_renamed:
                         # Repeat without recording, for a traceback through the user's own code.
                         plain = [self._tables.decode(world) for world in worlds]
