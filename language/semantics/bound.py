@@ -290,7 +290,7 @@ def _inner_values(value: Any) -> Iterator[tuple[tuple[str, ...], Any]]:
 
     A field of a named tuple has two: its name, which reports use, and then its position.
     """
-    if fields := _fields_of(value):
+    if fields := record_fields(value):
         for position, (name, inner) in enumerate(fields.items()):
             suffixes = (f".{name}", f"[{position}]") if isinstance(value, tuple) else (f".{name}",)
             yield suffixes, inner
@@ -302,7 +302,7 @@ def _inner_values(value: Any) -> Iterator[tuple[tuple[str, ...], Any]]:
             yield from _inner_values(item)
 
 
-def _fields_of(value: Any) -> dict[str, Any]:
+def record_fields(value: Any) -> dict[str, Any]:
     """Return the fields of a named tuple, an attrs class or a dataclass; none for other values."""
     if isinstance(value, Collection):
         names = getattr(value, "_fields", ())
@@ -342,7 +342,7 @@ def _size_of_compound(value: Any) -> float:
     if isinstance(value, Collection):
         items = [*value, *value.values()] if isinstance(value, Mapping) else value
         return max([len(value), *map(_size_without_text, items)])
-    return max(map(_size_without_text, _fields_of(value).values()), default=0)
+    return max(map(_size_without_text, record_fields(value).values()), default=0)
 
 
 def _length_of(value: Any) -> int:
