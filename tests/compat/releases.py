@@ -24,6 +24,7 @@ COMMITS = {
     "0.8": "bd70248",
     "0.9": "9e4deb8",
     "0.10": "afba690",
+    "0.11": "93e437f",
 }
 """The commit of each version, oldest first."""
 RELEASES = [version for version in COMMITS if not version.endswith(".dev")]
