@@ -6,8 +6,8 @@ that can make a stored result wrong must also be listed here, under a new ``REVI
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from inspect import isfunction
+from collections.abc import Callable, Hashable, Sequence
+from inspect import isabstract, isfunction
 from itertools import chain, product
 from pathlib import Path
 
@@ -29,6 +29,7 @@ from everyway.language.map import Map
 from everyway.language.message import Call
 from everyway.language.network import Network
 from everyway.language.node import Process, Server, is_exempt, survives
+from everyway.language.purity.equality import may_hide_order
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.semantics.resending import copy_limit
 from everyway.language.shared import Shared, layout_of
@@ -36,7 +37,7 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, fault_budgets, time_bounds
 from everyway.support.naming import hyphenated
 
-REVISION = 9
+REVISION = 10
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1.
 
 Releases 0.9 and 0.10 both wrote revision 8, so revision 9 also covers the corrections of 0.10."""
@@ -392,6 +393,19 @@ def _has_late_timeouts_and_pruning(subject: Subject) -> bool:
     return _may_be_pruned(subject) and isinstance(subject.system, System) and subject.system.has_late_timeouts
 
 
+def _may_have_merged_orders(subject: Subject) -> bool:
+    """Return whether the user's code can reach a hashable collection whose equality ignores its order."""
+    system = subject.system
+    code = system.code if isinstance(system, System) else _code_on_shared_state(subject)
+    if any(
+        "frozendict" in names_in(function.__code__) for function in code.functions
+    ):  # built into Python 3.15
+        return True
+    return any(
+        may_hide_order(kind) and issubclass(kind, Hashable) and not isabstract(kind) for kind in code.types()
+    )
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
@@ -447,6 +461,7 @@ CORRECTIONS = (
     Correction(9, "a retried call could not overtake its original", _may_retry_calls),
     Correction(9, "progress beyond a bound could pass without a search", _has_progress_and_pruning, False),
     Correction(9, "late timeouts at a bound followed other rules", _has_late_timeouts_and_pruning, False),
+    Correction(10, "states that differed in the order of a frozendict were merged", _may_have_merged_orders),
 )
 
 

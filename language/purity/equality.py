@@ -1,13 +1,14 @@
 """Checks that equal values in a model's states are indistinguishable.
 
 A search keeps only one of several equal states. But in Python ``0 == False`` and ``1 == 1.0``, members of different
-``IntEnum`` classes may be equal, and attrs fields may be excluded from comparison. A handler that distinguishes such
-values would behave differently in a state that the search skips as visited, and a violation could be missed.
+``IntEnum`` classes may be equal, equal ``frozendict`` values may iterate in different orders, and attrs fields may be
+excluded from comparison. A handler that distinguishes such values would behave differently in a state that the search
+skips as visited, and a violation could be missed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Collection, Hashable, Iterable, Mapping
 from datetime import date, time
 from decimal import Decimal
 from enum import Enum
@@ -20,6 +21,8 @@ import attrs
 from everyway.inspection.attributes import VALUES, attributes_of, instance_dict, slots_of
 from everyway.support.errors import ModelError
 from everyway.support.naming import shown
+
+from .determinism import ReorderedFrozenSet
 
 MAX_NESTING = 100
 """Maximum nesting depth of a value. Python's recursion limit is 1000, and traversal takes several calls per level."""
@@ -92,6 +95,15 @@ def describe_difference(difference: tuple[str, Any, Any], where: str) -> str:
             f"states are compared, so the two would count as one.\n"
             f"Remove eq=False or the custom comparison, or keep the value out of the state."
         )
+    if _differ_in_order(one, other):
+        unordered = (
+            "everyway.Map, which iterates in sorted order" if isinstance(one, Mapping) else "a frozenset"
+        )
+        return (
+            f"{place} is a {type(one).__name__} with the order {list(one)} in one state and {list(other)} in another. "
+            f"These are equal in Python, so the two states would count as one.\n"
+            f"Use {unordered}, or a tuple if the order matters."
+        )
     return (
         f"{place} is {_describe(one)} in one state and {_describe(other)} in another, which are equal in Python, so "
         f"the two states would count as one.\nUse values of one type, or distinct ones such as members of an Enum."
@@ -106,6 +118,7 @@ def _describe(value: Any) -> str:
     return f"{shown(value)} (a {type(value).__name__})"
 
 
+_COMMON_TYPES = frozenset({tuple, frozenset, str, int})
 _COMPARED_BY_REPR = (float, complex, Decimal, date, time)
 """Types whose equal values may differ, visibly in their repr: 0.0 and -0.0, Decimal("1") and Decimal("1.0")."""
 
@@ -119,6 +132,9 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
     """
     if one is other:
         return None
+    kind: Any = type(one)
+    if kind not in _COMMON_TYPES and _differ_in_order(one, other):
+        return "", one, other
     if isinstance(one, frozenset):  # instrumented code uses a subclass for sets
         ids = set(map(id, one))
         if ids.issuperset(map(id, other)):
@@ -129,7 +145,6 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
             if id(item) in ids and (found := difference_of(item, counterparts[item])):
                 return found
         return None
-    kind: Any = type(one)
     if kind is not type(other):
         return "", one, other
     if kind is not tuple and (kind is str or kind is int or getattr(kind, "_is_compared_exactly", False)):
@@ -142,10 +157,7 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
     if isinstance(one, _COMPARED_BY_REPR):
         return None if repr(one) == repr(other) else ("", one, other)
     if (names := field_names(cast(Any, kind))) is None and isinstance(one, Mapping):
-        values = (
-            difference_of(one[key], other[key]) for key in one if key in other and one[key] == other[key]
-        )
-        return next(filter(None, values), None)
+        return _difference_in_items(one, other)
     for name in _attributes(one) if names is None else names:
         left, right = getattr(one, name, None), getattr(other, name, None)
         if left is not right:
@@ -154,6 +166,38 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
             if (found := difference_of(left, right)) is not None:
                 return f".{name}{found[0]}", *found[1:]
     return None
+
+
+def _difference_in_items(one: Mapping[Any, Any], other: Mapping[Any, Any]) -> tuple[str, Any, Any] | None:
+    """Return the first difference between the keys or values of two equal mappings, whatever their order."""
+    counterparts = {key: key for key in other}
+    for key, value in one.items():
+        if key not in counterparts or value != other[key]:
+            return f"[{key!r}]", value, other.get(key)
+        if found := difference_of(key, counterparts[key]) or difference_of(value, other[key]):
+            return found
+    return None
+
+
+@cache
+def may_hide_order(kind: Any) -> bool:
+    """Return whether equal instances of a class may iterate in different orders, as those of ``frozendict`` do.
+
+    Built-in sets do not count, because ``determinism.py`` refuses code that depends on their order.
+    """
+    if issubclass(kind, Enum) or not (issubclass(kind, Collection) and hasattr(kind, "__iter__")):
+        return False
+    if kind.__iter__ in (frozenset.__iter__, set.__iter__, ReorderedFrozenSet.__iter__):
+        return False
+    is_own = str(getattr(kind.__iter__, "__module__", "")).startswith("everyway.")
+    is_sequence = any(kind.__eq__ is base.__eq__ for base in (tuple, list, str, bytes, range))
+    # The fields of an attrs class are compared one by one.
+    return not (is_own or is_sequence or attrs.has(kind))
+
+
+def _differ_in_order(one: Any, other: Any) -> bool:
+    kind: Any = type(one)
+    return kind is type(other) and may_hide_order(kind) and list(one) != list(other)
 
 
 def _attributes(value: Any) -> Iterable[str]:

@@ -153,6 +153,10 @@ class ModelCode:
             kind for kind in self._seen.values() if issubclass(type(kind), type) and self.is_model_type(kind)
         ]
 
+    def types(self) -> set[type]:
+        """Return all classes that the code refers to, and those of the values that it can reach."""
+        return {one if issubclass(type(one), type) else type(one) for one in self._seen.values()}
+
     def cached_functions(self) -> list[Any]:
         """Return the model's functions that are wrapped by ``functools.cache`` or ``lru_cache``."""
         return [one for one in self._seen.values() if type(one) is CachedFunction]
