@@ -27,6 +27,8 @@ from .livelocks import BottomComponent
 
 MAX_RETRY_CYCLE_WORLDS = 1_000
 """A larger cycle releases no timeout. The limit ends the look-ahead where retries are counted, and so never cycle."""
+MAX_PILED_MESSAGES = 16
+"""The look-ahead ends once retries have added more messages that cannot arrive. This changes no step."""
 MAX_CACHED_WORLDS = 10_000
 """Number of worlds whose steps are kept for the look-ahead of other timers. It affects speed, not results."""
 
@@ -61,6 +63,8 @@ class Expansion(NamedTuple):
     """The steps that make progress."""
     held: Mapping[HeldTimeout, Steps] | None
     """The held timeouts, each with the steps that it would add; None if all timeouts wait for ordinary steps."""
+    blocked: int = 0
+    """The number of messages that only a repair or a fault can remove."""
 
 
 class RetryCycles:
@@ -69,11 +73,18 @@ class RetryCycles:
     Args:
         expand: returns a world's part of the graph. No world has observers or a record of due timeouts.
         on_limit: called with a timer that stays held in more than ``MAX_RETRY_CYCLE_WORLDS`` worlds.
+        on_pile_up: called with a timer that stays held while more than ``MAX_PILED_MESSAGES`` messages pile up.
     """
 
-    def __init__(self, expand: Callable[[World], Expansion], on_limit: Callable[[Timer], None]) -> None:
+    def __init__(
+        self,
+        expand: Callable[[World], Expansion],
+        on_limit: Callable[[Timer], None],
+        on_pile_up: Callable[[Timer], None],
+    ) -> None:
         self._expand = lru_cache(MAX_CACHED_WORLDS)(expand)
         self._on_limit = on_limit
+        self._on_pile_up = on_pile_up
         self._known: defaultdict[HeldTimeout, dict[World, bool]] = defaultdict(dict)
         """Whether each timeout starves in each world."""
 
@@ -95,16 +106,16 @@ class RetryCycles:
 
     @cached_property
     def _next_level(self) -> RetryCycles:
-        return RetryCycles(self._expand_with_released, self._on_limit)
+        return RetryCycles(self._expand_with_released, self._on_limit, self._on_pile_up)
 
     def _expand_with_released(self, world: World) -> Expansion:
-        steps, held = expansion = self._expand(world)
+        steps, held, blocked = expansion = self._expand(world)
         if not held:
             return expansion
         steps, held = list(steps), dict(held)
         for timeout in self._first_starved(world):
             steps += held.pop(timeout)
-        return Expansion(steps, held)
+        return Expansion(steps, held, blocked)
 
     def _starves(self, timeout: HeldTimeout, world: World) -> bool:
         if world not in self._known[timeout]:
@@ -136,10 +147,14 @@ class RetryCycles:
                 return {passed: False for passed in path if numbers[passed] < MAX_RETRY_CYCLE_WORLDS}
             numbers[world] = len(numbers)
             path.append(world)
-            steps, held = self._expand(world)
+            steps, held, blocked = self._expand(world)
             activity = BottomComponent.of([world], [action for action, _ in steps])
             if (held is not None and timeout not in held) or timeout.is_reset_in(activity):
                 return dict.fromkeys(path, False)
+            if blocked > self._expand(start).blocked + MAX_PILED_MESSAGES:
+                # No step of this graph removes such a message, so no world with fewer of them is reached again.
+                self._on_pile_up(timeout.timer)
+                return {passed: False for passed in path if self._expand(passed).blocked < blocked}
             untried.append([after for _, after in steps])
             edges += [(world, after) for _, after in steps]
         return self._in_cycles(timeout.timer, numbers, edges)

@@ -62,6 +62,18 @@ def undeliverable_messages(system: Configuration, world: World) -> Counter[Envel
     )
 
 
+def count_blocked(system: Configuration, world: World) -> int:
+    """Return the number of messages, without those of calls, that only a repair or a fault can remove."""
+    if all(world.up) and not world.is_partitioned and not world.cut_links:
+        return 0
+    down = {system.roster.names[position] for position in _down_for_good(system, world)}
+    return sum(
+        envelope.to in down or not world.can_reach(envelope.sender, envelope.to)
+        for envelope in world.in_flight()
+        if not envelope.call
+    )
+
+
 def without_undeliverable(system: Configuration, world: World) -> Hashable:
     """Return a key for everything in a world except its ``undeliverable_messages``."""
     mailboxes: list[Hashable] = list(world.mailboxes)

@@ -30,6 +30,11 @@ class Expander(TimeoutFinder):
         self.livelocks = LivelockTable(self)
         self.retries = RetryTable(self, self.livelocks)
 
+    @property
+    def lookahead_expansions(self) -> int:
+        """The number of states that the reference semantics has expanded to decide late timeouts."""
+        return self.retries.expansions
+
     def steps(self, rows: Rows, found_by: Numbers | None = None) -> Steps:
         """Return all steps out of some states, grouped by state.
 

@@ -6,12 +6,14 @@ The tables find the few cycles in which a held timeout hears nothing. The refere
 from __future__ import annotations
 
 import math
+from functools import cached_property
 
 import numpy as np
 
 from everyway.language.semantics.due_timeouts import timer_of
 from everyway.language.semantics.livelocks import MAX_LOOKAHEAD_WORLDS
 from everyway.language.semantics.retry_cycles import MAX_RETRY_CYCLE_WORLDS
+from everyway.language.system import System
 from everyway.language.world import Timer
 
 from .arrays import NONE, RowSet
@@ -45,6 +47,8 @@ class RetryTable:
         """Whether a look-ahead has stopped at its limit, so that it may have missed a cycle."""
         self.undecided: Timer | None = None
         """A timer that is held in a cycle with more states than the reference semantics explores."""
+        self.expansions = 0
+        """The number of states that the reference semantics has expanded for this table."""
 
     def __len__(self) -> int:
         return self._states.count
@@ -67,9 +71,16 @@ class RetryTable:
             found[step] = timer_of(self._model.actions[held.moves[step]]) in self._released(rows[step])
         return found
 
+    @cached_property
+    def _reference(self) -> System:
+        """The system with a look-ahead of its own, so that ``expansions`` does not depend on earlier searches."""
+        return self._tables.system.with_own_lookahead()
+
     def _released(self, row: Rows) -> set[Timer]:
         with self._tables.time_limit:
-            return self._tables.system.released_timers(self._tables.world(row))
+            released = self._reference.released_timers(self._tables.world(row))
+        self.expansions = self._reference.bottom_components.expansions
+        return released
 
     def _contains(self, rows: Rows) -> Mask:
         """Return which states are in the table, or may be renamed copies of one that is."""
@@ -165,5 +176,5 @@ class RetryTable:
         is_confirmed = np.isin(cycles, starving)
         self.add(rows[held.at[is_confirmed]])
         for move in np.unique(held.moves[~is_confirmed]).tolist():
-            if (timer := timer_of(self._model.actions[move])) in self._tables.system.undecided_timers:
+            if (timer := timer_of(self._model.actions[move])) in self._reference.undecided_timers:
                 self.undecided = timer

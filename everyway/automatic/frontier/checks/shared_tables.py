@@ -25,6 +25,7 @@ from everyway.explorer.engines.tables.symmetry.symmetry import MAX_FULL_PROPERTY
 from everyway.explorer.engines.tables.worker import Worker
 from everyway.explorer.growth.parts import FREE_ELEMENTS, Growth, extra_work_per_call, steadily_growing
 from everyway.explorer.growth.probe import GrowthProbe, KnownParts
+from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
 from everyway.explorer.verdict import Path, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System
@@ -78,6 +79,7 @@ class SharedTableSearch(TableSearch):
         if self.max_work == math.inf:  # narrow levels are then expanded together
             levels = min(levels, FIRST_SCOUTED_LEVEL + self.store.count // NARROW_LEVEL)
         waiting_work = self._work_per_wait * self.statistics.transitions
+        waiting_work += WORK_PER_EXPANSION * self.worker.expander.lookahead_expansions
         return Effort(
             self.store.count + self.discarded.states,
             self.tally.transitions + self.discarded.transitions,
