@@ -33,21 +33,12 @@ from everyway.inspection.references import (
     closure_of,
     names_in,
 )
+from everyway.invariants.machinery.property import Property
 
 MAX_DEPTH = 60
 """Values nested more deeply are identified by their type alone, to stay below Python's recursion limit."""
 _PRINTABLE = (type(None), bytes, bytearray, Number, range, datetime.date, datetime.time, datetime.timedelta)
 _RECORDS = (SimpleNamespace, argparse.Namespace, string.Template)
-FORMER_WORDING = {
-    "A node that has decided never changes its decision.": "A participant that has decided never changes its decision.",
-    "Whenever no leader is up, one can still be elected, unless all candidates are down.": (
-        "Whenever no leader is up, one can still be elected."
-    ),
-    "Every live receiver eventually delivers what a live node has sent or delivered, unless a partition lasts.": (
-        "Every item is eventually delivered, unless a node stays down or the network stays partitioned."
-    ),
-}
-"""The descriptions of shipped promises as stored digests have them. ``corrections.py`` lists changes of meaning."""
 
 
 class Fingerprints:
@@ -62,8 +53,6 @@ class Fingerprints:
         value = original(value)  # the same whether or not inputs are being recorded
         if isinstance(value, Enum):
             return f"{type(value).__qualname__}.{value.name};".encode()
-        if type(value) is str:
-            value = FORMER_WORDING.get(value, value)
         if isinstance(value, (str, *_PRINTABLE)):
             return f"{value!r};".encode(errors="backslashreplace")
         if id(value) not in self._known:
@@ -93,10 +82,15 @@ class Constants(Fingerprints):
     Args:
         is_users: called with a module's name and file; returns whether it is the user's code.
         folder: the model's folder. Paths inside it are left out of digests, so that the project can be moved.
+        reword: to reproduce the digests of an earlier release, returns its wording of a promise's description. By
+            default descriptions are left out.
     """
 
-    def __init__(self, is_users: Callable[[str, str], bool], folder: str) -> None:
+    def __init__(
+        self, is_users: Callable[[str, str], bool], folder: str, reword: Callable[[str], str] | None = None
+    ) -> None:
         super().__init__()
+        self._reword = reword
         self.modules: set[str] = set()
         """The names of the modules whose functions, classes or instances were reached."""
         self.has_user_code = False
@@ -139,6 +133,8 @@ class Constants(Fingerprints):
             self._pending.append(value)
             return [value.__qualname__]
         self(kind)
+        if isinstance(value, Property):
+            return self._parts_of_promise(value)
         if isinstance(value, (MethodType, staticmethod, classmethod)):
             return [value.__func__, getattr(value, "__self__", None)]
         if isinstance(value, functools.partial):
@@ -166,6 +162,15 @@ class Constants(Fingerprints):
         if kind.__module__ == "functools" and hasattr(value, "__wrapped__"):
             return [value.__wrapped__]
         return super()._parts(value)
+
+    def _parts_of_promise(self, promise: Property) -> list[Any]:
+        parts = []
+        for name, part in super()._parts(promise):
+            if name != "promise":
+                parts.append((name, part))
+            elif self._reword is not None:
+                parts.append((name, self._reword(part)))
+        return parts
 
     def _owns(self, kind: type) -> bool:
         return self._is_users(str(kind.__module__), "")

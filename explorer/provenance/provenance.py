@@ -12,7 +12,7 @@ import hashlib
 import logging
 import os
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +38,7 @@ from everyway.support.printable import printable
 
 from .corrections import REVISION
 from .fingerprint import Constants
+from .former_descriptions import as_in_release_0_10, as_in_release_0_11
 from .sources import digest, is_support, model_files, own_digest, package_digests
 
 RESTARTED = "restarted"
@@ -80,6 +81,10 @@ class Provenance:
     """See ``corrections.py``."""
     has_user_code: bool = False
     """False for a model of the library with its own promises."""
+    former_constants: Callable[[], list[dict[str, str]]] = field(
+        default=list, init=False, eq=False, repr=False
+    )
+    """Returns ``constants`` as earlier releases computed them. It is not stored."""
 
     @classmethod
     def of(cls, system: System | Shared, properties: Sequence[Property]) -> Provenance:
@@ -98,7 +103,8 @@ class Provenance:
                 roots["the variables"] = layout_of(system)[1]
         folder = str(next(iter(files.values())).resolve().parent) if files else ""
         tops = {name.partition("/")[0].removesuffix(".py") for name in files}
-        walker = Constants(functools.partial(_is_users_module, tops), folder)
+        is_users = functools.partial(_is_users_module, tops)
+        walker = Constants(is_users, folder)
         constants = walker.collect(roots)
         files = model_files(system, properties, walker.modules)
         digests = {name: digest(path) for name, path in sorted(files.items())}
@@ -106,6 +112,10 @@ class Provenance:
             digests, package_digests(walker.modules - tops, files), {}, constants, folder, _build(), REVISION
         )
         found.has_user_code = walker.has_user_code or bool(files)
+        found.former_constants = lambda: [
+            Constants(is_users, folder, reword).collect(roots)
+            for reword in (as_in_release_0_11, as_in_release_0_10)
+        ]
         found.add_inputs(inputs)
         if walker.imports_by_name and folder:  # such imports may have run before the recording began
             found.add_inputs(_loaded_modules(folder))
@@ -117,6 +127,10 @@ class Provenance:
         if "provenance" in stored:
             return cls(**stored["provenance"])
         return cls(dict(stored["sources"]))
+
+    def to_stored(self) -> dict[str, Any]:
+        """Return the value of the key "provenance" that ``read`` takes."""
+        return attrs.asdict(self, filter=lambda attribute, _: attribute.init)
 
     def add_inputs(self, inputs: Mapping[str, str]) -> Inputs:
         """Add the inputs that the model has read, except its own source files, and return those that are new."""
@@ -146,6 +160,9 @@ class Provenance:
             moved = self.moved_inputs(now)
             changed += [name for name, written in moved.items() if digest_input(name) != written]
         constants = _differing(self.constants, now.constants)
+        if constants and self.build != now.build:
+            for former in now.former_constants():
+                constants = [name for name in constants if former.get(name) != self.constants[name]]
         if self.build != now.build and not self.has_user_code and not now.has_user_code:
             # The library may reword or move a promise. If the meaning changes, ``corrections.py`` lists that.
             constants = [name for name in constants if name != "the promises"]

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from attrs import asdict, define, evolve, field
+from attrs import define, evolve, field
 from filelock import FileLock
 
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
@@ -179,7 +179,7 @@ class Journal:
                 self._lock_folder()
         elif any(path.name != LOCK for path in self.folder.iterdir()):
             raise FolderInUseError(self.folder, "is not empty")
-        head["provenance"] = asdict(self._provenance)
+        head["provenance"] = self._provenance.to_stored()
         # Rewrite the file, which removes a truncated last line.
         results = ([key.to_stored(), to_stored(result)] for key, result in self._results.items())
         write_file(self.folder / NAME, "".join(map(_line, [head, *results])))

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 import numpy as np
-from attrs import asdict, define, field
+from attrs import define, field
 from filelock import FileLock, Timeout
 
 from everyway.explorer.check import Check
@@ -239,7 +239,7 @@ class Checkpoints:
             "request": dict(self.request),
             "system": identity(search),
             "asymmetry": search.statistics.asymmetry,
-            "provenance": asdict(self._provenance_of(search)),
+            "provenance": self._provenance_of(search).to_stored(),
             "answers": self._digest_tables(search),
             "values": values,
             "arrays": digests,
