@@ -8,6 +8,7 @@ import sys
 import threading
 import time
 import uuid
+from types import SimpleNamespace
 
 import pytest
 from live_support import connect_redis, psycopg, sql
@@ -190,3 +191,14 @@ def test_an_engine_keeps_its_way_to_connect(live, driver, has_creator):
     with copy.connect() as connection:
         assert connection.exec_driver_sql("SHOW search_path").scalar() == "shop"
     copy.dispose()
+
+
+def test_only_connections_are_dropped_under_redis_py_4(monkeypatch):
+    from everyway.live.interpreters.pickling import dumps
+
+    class Connection:
+        """As in redis-py 4.3, it has no base class."""
+
+    monkeypatch.setitem(sys.modules, "redis.connection", SimpleNamespace(Connection=Connection))
+    copy = pickle.loads(dumps(SimpleNamespace(port=6379, connection=Connection())))
+    assert (copy.port, type(copy.connection)) == (6379, object)

@@ -71,7 +71,9 @@ def _reduce_client(value: Any) -> Any:
     kind = type(value)
     if kind in _LOCKS:
         return _LOCKS[kind], ()
-    if (redis := sys.modules.get("redis.connection")) and issubclass(kind, redis.Connection.__base__):
+    redis = sys.modules.get("redis.connection")
+    # In early versions of redis-py, such as 4.3, the base of all connections is Connection itself.
+    if redis and issubclass(kind, getattr(redis, "AbstractConnection", redis.Connection)):
         return object, ()  # in another process, a pool drops its connections
     if (sqlalchemy := sys.modules.get("sqlalchemy")) and kind is sqlalchemy.Engine:
         return partial(sqlalchemy.create_engine, **_read_engine_options(value)), (value.url,)
