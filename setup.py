@@ -12,6 +12,7 @@ from pathlib import Path
 
 from setuptools import Extension, find_packages, setup
 from setuptools.command.bdist_wheel import bdist_wheel
+from setuptools.command.build import build
 from setuptools.command.build_ext import build_ext
 from setuptools.errors import CompileError
 
@@ -119,8 +120,24 @@ class BuildKernel(build_ext):
             shutil.copy(library, target)
 
 
+class CleanBuild(build):
+    """Discards the package of an earlier build. setuptools would install its files too, even those removed since."""
+
+    def run(self) -> None:
+        """Build the package in an empty folder."""
+        earlier = Path(self.build_lib, "everyway").resolve()
+        if earlier.is_dir() and earlier != Path("everyway").resolve():  # --build-lib may name the source
+            shutil.rmtree(earlier)
+        super().run()
+
+
 class PlatformWheel(bdist_wheel):
     """One wheel for all Python versions on a platform."""
+
+    def run(self) -> None:
+        """Build the wheel, without the files that an interrupted build has staged."""
+        shutil.rmtree(self.bdist_dir, ignore_errors=True)
+        super().run()
 
     def get_tag(self) -> tuple[str, str, str]:
         """Return ``py3-none-<platform>``."""
@@ -167,6 +184,6 @@ setup(
     package_dir={f"everyway.{folder}": folder for folder in FOLDERS},
     packages=find_all_packages(),
     ext_modules=find_extensions(),
-    cmdclass={"build_ext": BuildKernel, "bdist_wheel": PlatformWheel},
+    cmdclass={"build": CleanBuild, "build_ext": BuildKernel, "bdist_wheel": PlatformWheel},
     setup_requires=find_build_requirements(),
 )

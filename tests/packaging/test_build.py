@@ -25,11 +25,13 @@ def run_setup(monkeypatch):
         CompileError=Exception,
         find_packages=lambda _: [],
         bdist_wheel=object,
+        build=type("Build", (), {"run": lambda self: None}),
         build_ext=object,
     )
     for name in (
         "setuptools",
         "setuptools.command.bdist_wheel",
+        "setuptools.command.build",
         "setuptools.command.build_ext",
         "setuptools.errors",
     ):
@@ -83,3 +85,17 @@ def test_a_missing_damaged_or_stale_kernel_is_reported(tmp_path):
     (tmp_path / "kernel.c").write_text("/* edited */")
     with pytest.raises(ImportError, match="has changed since it was compiled"):
         kernel.load_library(tmp_path)
+
+
+@pytest.mark.parametrize(("folder", "is_kept"), [("build/lib", False), (".", True)])
+def test_a_build_discards_the_files_of_the_last_one_but_never_the_source(
+    monkeypatch, tmp_path, folder, is_kept
+):
+    command = run_setup(monkeypatch)["cmdclass"]["build"]()
+    monkeypatch.chdir(tmp_path)
+    module = tmp_path / folder / "everyway" / "removed.py"
+    module.parent.mkdir(parents=True)
+    module.touch()
+    command.build_lib = folder
+    command.run()
+    assert module.exists() == is_kept
