@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -16,7 +16,7 @@ from everyway.support.glyphs import with_ascii_symbols
 from everyway.support.naming import counted
 from everyway.support.printable import printable
 
-from .progress import spinner, stopping_for_input
+from .progress import stopping_for_input
 from .terminal import console, supports_unicode
 
 if TYPE_CHECKING:
@@ -56,10 +56,13 @@ class SearchProgress:
         """Show only the status line from now on, because the table has been printed."""
         self._shows_table, self._table = False, []
 
-    def show_search(self, search: Progress) -> None:
-        """The progress callback of a search."""
+    def show_search(self, search: Progress, *, command_has_quick: bool = True) -> None:
+        """The progress callback of a search, or of several in turn."""
         if self._live is None:
             return
+        if search.seconds < self._shown:  # the next search has begun
+            self._checks = -1
+            self._updated = self._shown = -math.inf
         is_due = search.checks <= FIRST_RESULTS or search.seconds >= self._updated + TABLE_SECONDS
         if is_due and self._shows_table and search.checks != self._checks:
             self._checks, self._updated = search.checks, search.seconds
@@ -67,7 +70,12 @@ class SearchProgress:
         elif search.seconds < self._shown + STATUS_SECONDS:
             return
         self._shown = search.seconds
-        self._show(describe_progress(search))
+        self._show(describe_progress(search, command_has_quick=command_has_quick))
+
+    def show_status(self, status: str) -> None:
+        """Replace the status line."""
+        if self._live is not None:
+            self._show(status)
 
     def show_stage(self, stage: str, frontier: Frontier) -> None:
         """Show what is being done after the search."""
@@ -155,14 +163,3 @@ def search_progress(*, is_wanted: bool, ascii_only: bool) -> Iterator[SearchProg
     # Without a refresh thread, the workers are forked from a process with one thread.
     with Live(console=out, transient=True, auto_refresh=False) as live, stopping_for_input(live.stop):
         yield SearchProgress(live, ascii_only=ascii_only or not supports_unicode(out))
-
-
-@contextmanager
-def climb_status(*, is_wanted: bool) -> Iterator[Callable[[Progress], None] | None]:
-    """Yield a progress callback that shows only the status line of a search; None if there is no terminal."""
-    with spinner("checking", is_wanted=is_wanted) as update:
-        yield (
-            None
-            if update is None
-            else lambda search: update(describe_progress(search, command_has_quick=False))
-        )

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Any, cast
 
 import typer
@@ -14,6 +13,7 @@ from everyway.api.frontier import strength as run
 from everyway.automatic.mutation.strength import MutantResult, Strength
 from everyway.cli.automatic_options import RunOptions, parse_workers
 from everyway.cli.command import command
+from everyway.cli.frontier_progress import search_progress
 from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import (
     EnvironmentOptions,
@@ -24,7 +24,6 @@ from everyway.cli.options import (
     option,
 )
 from everyway.cli.preparation import environment_of, fairness_of, memory_of, subject_of
-from everyway.cli.progress import spinner
 from everyway.cli.summary import Summary, print_body, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS, Limits
@@ -75,14 +74,15 @@ def strength(
     options = cast(ClimbOptions, environment_of(environment))
     options["fairness"] = fairness_of(asked, fairness)
     options["deadlock"] = False if property else None
-    with _progress(is_wanted=not report.quiet) as show:
+    with search_progress(is_wanted=not report.quiet, ascii_only=report.ascii) as display:
+        display.show_status("checking")
         limit = parse_duration(climbing.within or DEFAULT_WITHIN_SECONDS, "--within")
         found = run(
             asked,
             list(property) or None,
             within=limit,
             workers=parse_workers(climbing.on),
-            on_progress=show,
+            on_progress=lambda mutation: display.show_status(_describe_progress(mutation)),
             max_memory=memory_of(memory),
             **options,
         )
@@ -151,19 +151,7 @@ def _tried(found: Strength, max_memory: int | None) -> Iterator[str]:
         yield f"no time or memory for {found.left} more: allow more with --within 5m, or raise {setting}"
 
 
-@contextmanager
-def _progress(*, is_wanted: bool) -> Iterator[Callable[[MutationRun], None] | None]:
-    """Yield a progress callback, or None if there is no terminal."""
-    with spinner("checking", is_wanted=is_wanted) as update:
-        if update is None:
-            yield None
-            return
-
-        def show(mutation: MutationRun) -> None:
-            missed = sum(one.difference is not None for one in mutation.attempts)
-            left = max(0, mutation.within - mutation.seconds)
-            update(
-                f"{len(mutation.attempts)} of {len(mutation.mutants)} mutants · {left:.0f} s left · {missed} undetected"
-            )
-
-        yield show
+def _describe_progress(mutation: MutationRun) -> str:
+    missed = sum(one.difference is not None for one in mutation.attempts)
+    left = max(0, mutation.within - mutation.seconds)
+    return f"{len(mutation.attempts)} of {len(mutation.mutants)} mutants · {left:.0f} s left · {missed} undetected"
