@@ -29,6 +29,7 @@ from everyway.support.address_space import (
     require_address_space,
     shrink_threads,
 )
+from everyway.support.errors import InstallationError
 
 START_BYTES = 48 * MIB
 """The address space that the modules of a command need, without NumPy."""
@@ -46,11 +47,12 @@ def main() -> None:
 
         sys.exit(INTERRUPTED)
     except Exception as error:
-        if not is_lack_of_memory(error) or "--debug" in sys.argv:
+        is_from_installation = isinstance(error, InstallationError)
+        if not (is_from_installation or is_lack_of_memory(error)) or "--debug" in sys.argv:
             raise
         from everyway.reports.exit_codes import USAGE_ERROR
 
-        print(f"error: {lack_of_memory_error(error)}", file=sys.stderr)
+        print(f"error: {error if is_from_installation else lack_of_memory_error(error)}", file=sys.stderr)
         sys.exit(USAGE_ERROR)
 
 

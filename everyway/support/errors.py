@@ -79,6 +79,13 @@ class UsageError(EverywayError):
     code = "usage"
 
 
+class InstallationError(ImportError):
+    """A compiled part of everyway is missing or outdated.
+
+    It is no ``EverywayError``, because a search takes those for a reason to skip a size or a fault of the model.
+    """
+
+
 class InputLineError(UsageError):
     """A line of an input file is malformed or not understood."""
 

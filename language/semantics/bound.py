@@ -42,6 +42,8 @@ _INNER = re.compile(r"(.+)(\.\w+|\[[0-9]+\])")
 _KEYED = re.compile(r"(.+?)\[[^0-9\]]")
 _SEGMENT = re.compile(r"[.\[]?[^.\[]+")
 _NUMBER = re.compile(r"[0-9]{1,18}")
+MAX_NAME_SEGMENTS = 100
+"""No value in a state is nested more deeply, and a name is resolved by recursion."""
 MAX_POSITIONS = 4
 """A tuple of up to this many items is taken for a record, and a longer one for a collection."""
 
@@ -71,6 +73,11 @@ class Bound:
         if not isinstance(limits, Mapping) or not all(isinstance(name, str) for name in limits):
             raise UsageError(f"bound must name what it limits, as in {{'client.attempt': 4}}, not {given!r}.")
         for name, limit in limits.items():
+            if len(_SEGMENT.findall(name)) > MAX_NAME_SEGMENTS:
+                raise UsageError(
+                    f"bound: '{name[:40]}...' has more than {MAX_NAME_SEGMENTS} nested fields and positions. "
+                    f"Name an outer part, as in client.attempt=4."
+                )
             if isinstance(limit, bool) or not isinstance(limit, int | float) or not 0 <= limit < math.inf:
                 raise UsageError(f"the bound on {name} must be a number, 0 or more, not {limit!r}.")
         return cls(tuple(limits.items()))

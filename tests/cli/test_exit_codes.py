@@ -12,6 +12,8 @@ import time
 import pytest
 
 import everyway as package
+from everyway.explorer.engines.tables.kernel import load_library
+from everyway.explorer.engines.tables.search import TableSearch
 
 
 def test_zero_when_everything_holds(everyway):
@@ -181,3 +183,17 @@ def test_doctor_runs(everyway):
     assert result.exit_code == 0
     assert "resvg-py" in result.stdout
     assert package.__version__ in result.stdout
+
+
+def test_a_missing_kernel_is_an_ordinary_error(everyway, monkeypatch, tmp_path):
+    monkeypatch.setattr(TableSearch, "__init__", lambda *_, **__: load_library(tmp_path))
+    for options in (["--crashes", "1"], ["--max-work", "1", "--on", "1"]):
+        message = everyway.complaint("check", "2pc", *options)
+        assert "kernel.c has not been compiled. Install everyway again" in message
+    assert json.loads(everyway("check", "2pc", "--crashes", "1", "--json").stdout)["code"] == "installation"
+
+
+@pytest.mark.parametrize("inner", ["[0]", ".row"])
+def test_a_very_long_bound_is_an_ordinary_error(everyway, inner):
+    message = everyway.complaint("check", "2pc", "--crashes", "0", "--bound", f"C.votes{inner * 3000}=1")
+    assert "has more than 100 nested fields and positions" in message

@@ -28,7 +28,12 @@ def doctor() -> None:
 
 def _missing_kernels() -> Iterator[tuple[str, bool, str]]:
     """Yield each engine whose C library is absent or outdated, with the remedy."""
-    for engine, module in (("tables", "tables.kernel"), ("diagrams", "decision_diagrams.mdd")):
+    modules = {
+        "tables": "tables.kernel",
+        "diagrams": "decision_diagrams.mdd",
+        "reduction": "reduction.kernel",
+    }
+    for engine, module in modules.items():
         try:
             importlib.import_module(f"everyway.explorer.engines.{module}")
         except ImportError as error:

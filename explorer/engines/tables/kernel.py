@@ -17,6 +17,8 @@ from typing import Any, TypeAlias
 
 import numpy as np
 
+from everyway.support.errors import InstallationError
+
 Array: TypeAlias = np.ndarray[Any, Any]
 Rows: TypeAlias = Array
 """States, one row of ``int64`` words each; see ``RowLayout``."""
@@ -42,7 +44,9 @@ def load_library(folder: Path) -> ctypes.CDLL:
         if not source.exists() or loaded.everyway_source() == _checksum(source):
             return loaded
         problem = "has changed since it was compiled"
-    raise ImportError(f"{source.name} {problem}. Install everyway again; in a clone: pip install -e .")
+    raise InstallationError(
+        f"{folder.name}/{source.name} {problem}. Install everyway again; in a clone: pip install -e ."
+    )
 
 
 def _checksum(source: Path) -> int:
