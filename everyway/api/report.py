@@ -63,11 +63,13 @@ class Report(OldReportAttributes):
     findings: tuple[Finding, ...] = ()
     """Caveats to the verdicts; see ``notices`` and ``assumptions``."""
     growth: Growth | None = None
-    """If a limit on states or time stopped the search: the part of the state that kept growing."""
+    """If the search was stopped early: the part of the state that kept growing."""
     search: Explored | None = field(default=None, eq=False, repr=False)
     """The finished search, with the state graph that explanations use."""
     began: float = field(factory=time.monotonic, eq=False, repr=False, kw_only=True)
     """When the check began, by ``time.monotonic()``."""
+    is_trial: bool = field(default=False, kw_only=True)
+    """Whether the check has chosen its own bound, because of ``growth``, and has found a failure within it."""
     _created: float = field(factory=time.monotonic, init=False, eq=False, repr=False)
     _explained: dict[str, Explanation] = field(factory=dict, init=False, eq=False, repr=False)
 
@@ -315,7 +317,8 @@ def verdict_to_show(report: Report) -> Verdict | None:
     decided = report.shown()
     if decided is not None and decided.outcome is Outcome.VIOLATED:
         return decided
-    return next((verdict for verdict in report.verdicts if report.unconfirmed_trace(verdict)), decided)
+    stalls_first = sorted(report.verdicts, key=lambda verdict: not verdict.has_stalled)
+    return next((verdict for verdict in stalls_first if report.unconfirmed_trace(verdict)), decided)
 
 
 def run_to_show(report: Report, *, with_way_out: bool = False) -> Trace | None:

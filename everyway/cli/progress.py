@@ -8,10 +8,8 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Protocol, TextIO, cast
 
-from everyway.explorer import Growth, ProgressCallback, Statistics
+from everyway.explorer import ProgressCallback, Statistics
 from everyway.explorer.control.memory import format_size
-from everyway.explorer.growth.probe import describe_growth
-from everyway.language.transition_system import TransitionSystem
 from everyway.support.glyphs import has_symbols
 from everyway.support.naming import counted, enumerated
 from everyway.support.printable import printable
@@ -91,11 +89,6 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
 def print_note(text: str) -> None:
     """Say on stderr what a running search has found."""
     print_section(console(sys.stderr), "so far", [text], "yellow")
-
-
-def print_growth(growth: Growth, system: TransitionSystem) -> None:
-    """Say that a part of the state seems to grow without end, and how to bound it."""
-    print_note(describe_growth(growth, system))
 
 
 def print_violated(names: Sequence[str]) -> None:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import math
+import sys
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Annotated, Any, cast
@@ -13,6 +15,7 @@ from attrs import evolve, frozen
 
 from everyway.api.check import run
 from everyway.api.frontier import report_of
+from everyway.api.growth_trial import GrowthNote
 from everyway.api.report import Report
 from everyway.cli.automatic_options import (
     untried_faults,
@@ -27,6 +30,7 @@ from everyway.cli.options import (
     MaxSecondsOption,
     MaxStatesOption,
     PictureOptions,
+    ReportOptions,
     Role,
     SpillOption,
     ThreadsOption,
@@ -45,12 +49,13 @@ from everyway.cli.preparation import (
     check_of,
     engine_of,
 )
-from everyway.cli.progress import print_growth, print_violated, progress
+from everyway.cli.progress import print_note, print_violated, progress
 from everyway.cli.ranks import MPI_PREFIX
+from everyway.cli.summary import print_run
 from everyway.cli.terminal import console, results
 from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.cli.trust import suggesting_resume
-from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Growth, Limits, Outcome
+from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Limits, Outcome
 from everyway.explorer.check import Search
 from everyway.explorer.control.deadline import AbortedError, overtime, run_until
 from everyway.explorer.control.interrupts import interruptible
@@ -59,7 +64,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.control.time_limit import reserving
 from everyway.explorer.engines.bounded_search import RESUMABLE_REASONS
 from everyway.language import Protocol
-from everyway.language.transition_system import TransitionSystem, fault_budgets
+from everyway.language.transition_system import fault_budgets
 from everyway.reports.check_json import exit_code
 from everyway.reports.wording import describe_missing_restarts
 from everyway.support.address_space import describe_lack_of_memory
@@ -146,15 +151,27 @@ def run_single_check(
         stored["spill"] = str(options.spill.resolve())
     if ranks is not None and not on:  # keep the same limits if it is resumed without MPI
         stored["words"] = [*stored["words"], "--on", f"{MPI_PREFIX}1"]
-    on_growth = _stop_at_growth if stops_at_growth else None if request.report.quiet else print_growth
+    on_growth = _stop_at_growth if stops_at_growth else partial(_print_growth, request.report)
     found = _search(request, keywords, stored, ranks, on_growth)
     with interruptible():  # a block of its own, so that an interrupted search is still explained
         _print_report(request, found, time, as_test, may_sample=ranks is None)
     return exit_code(found)
 
 
-def _stop_at_growth(growth: Growth, system: TransitionSystem) -> None:
+def _stop_at_growth(note: GrowthNote) -> None:
     raise NeedsBoundError
+
+
+def _print_growth(options: ReportOptions, note: GrowthNote) -> None:
+    """Say that a part of the state seems to grow without end, what a bound has shown, and how to set it."""
+    if options.quiet:
+        return
+    if (trace := note.run) is not None:
+        from everyway.counterexamples.terminal import Caption
+
+        caption = Caption(trace.headline, is_undecided=trace.is_unconfirmed)
+        print_run(console(sys.stderr, ascii_only=options.ascii), trace, caption=caption)
+    print_note(note.describe())
 
 
 def _search(
@@ -162,7 +179,7 @@ def _search(
     keywords: CheckOptions,
     stored_request: dict[str, Any],
     ranks: Ranks | None,
-    on_growth: Callable[[Growth, TransitionSystem], None] | None,
+    on_growth: Callable[[GrowthNote], None] | None,
 ) -> Report:
     """Build the check and run it, with a display of its progress."""
     began = monotonic()
@@ -180,6 +197,7 @@ def _search(
             asked,
             on_progress=show_progress,
             on_growth=on_growth,
+            tries_bound=on_growth is not _stop_at_growth,
             on_violation=print_violated if shows_progress else None,
             checkpoints=request.checkpointing.folder,
             resumes=request.checkpointing.resumes,

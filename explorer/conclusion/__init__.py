@@ -3,6 +3,7 @@
 - ``rules.py``: ``conclude``, and the rule for a strict check.
 - ``doubts.py``: the violations that are not confirmed, and which passes outweigh them.
 - ``single_check.py``: the way there for one check or simulation, with the further searches of ``more_copies.py``.
+- ``bound_trial.py``: tries a small bound when a single check seems to be infinite.
 - ``early_timeouts.py``: decides safety although the boundary keeps a late timer waiting.
 - ``saw_nothing.py``: the notice for reusable promises that saw nothing.
 - ``admission.py``: the way there for the verdict of a solver.

@@ -131,7 +131,7 @@ class BoundedSearch(Explored):
     def end_when_all_violated(
         self, allowance: Allowance, work_of: Callable[[Self], float], refutes_quickly: Refuter | None = None
     ) -> None:
-        """Make the search obey ``Allowance.max_work_with_all_violated``.
+        """Make the search obey ``Allowance.max_work_with_all_violated`` and ``Allowance.reason_to_stop``.
 
         Args:
             allowance: has the limit.
@@ -184,6 +184,9 @@ class BoundedSearch(Explored):
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)
         self.stopped_by = self.stopped_by or self.time_limit.reason_to_stop(frontier)
+        if not self.stopped_by and (reason := self._allowance.reason_to_stop(self.statistics)) is not None:
+            self.stopped_by = reason
+            self.statistics.is_cut_after_violation = reason is StopReason.DECIDED
         if not self.stopped_by and self.memory.is_reached():
             self.stopped_by = StopReason.MAX_MEMORY
         return bool(self.stopped_by)

@@ -24,7 +24,7 @@ from everyway.explorer.control.deadline import try_until
 from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language.action import Action
 from everyway.language.boundary import bound_of, boundary_of, parts_of
-from everyway.language.semantics.bound import MESSAGES, Measure, size_of
+from everyway.language.semantics.bound import MESSAGES, Bound, Measure, size_of
 from everyway.language.semantics.configuration import UndeliverableCap
 from everyway.language.shared import Shared
 from everyway.language.system import System
@@ -424,8 +424,10 @@ class GrowthWatch:
         return self.growth
 
 
-def describe_growth(growth: Growth, system: TransitionSystem, *, in_python: bool = False) -> str:
-    """Return what kept growing, and the option or the keyword that bounds it."""
+def describe_growth(
+    growth: Growth, system: TransitionSystem, *, in_python: bool = False, tried: str = ""
+) -> str:
+    """Return what kept growing, and the option or the keyword that bounds it. ``tried`` is the result with that."""
     if not growth.parts:
         return f"{growth}. If that has no end, no search can finish"
     bound = bound_of(system) | growth.bound
@@ -436,17 +438,13 @@ def describe_growth(growth: Growth, system: TransitionSystem, *, in_python: bool
         if growth.excludes_jump
         else ""
     )
-    option = f"bound={dict(bound.limits)}" if in_python else command_line(["--bound", bound.argument])
+    advice = f"{tried}. To end the check at that bound" if tried else "To check it only up to a bound"
     return (
         f"{growth.name} keeps growing, so the search may never end. "
-        f"To check it only up to a bound, and miss any bug beyond that, add {option}{jump}"
+        f"{advice}, and miss any bug beyond that, add {bound_option(bound, in_python=in_python)}{jump}"
     )
 
 
-def log_growth(growth: Growth, system: TransitionSystem) -> None:
-    """Log the result of a probe. A warning could become an error, and would then fail a check that is merely slow."""
-    import logging
-
-    text = describe_growth(growth, system, in_python=True)
-    # The pytest plugin prints a record with this mark at once.
-    logging.getLogger("everyway").warning(text, extra={"may_never_end": True})
+def bound_option(bound: Bound, *, in_python: bool) -> str:
+    """Return the keyword or the option that sets a bound."""
+    return f"bound={dict(bound.limits)}" if in_python else command_line(["--bound", bound.argument])

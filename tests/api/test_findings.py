@@ -153,7 +153,7 @@ def test_assert_survives_warns_and_is_strict_like_assert_holds():
 
 
 def test_the_brief_report_of_the_automatic_search_has_all_assumptions():
-    frontier = survival(Assuming(), None, Faults(crashes=1), "1min")
+    frontier, _ = survival(Assuming(), None, Faults(crashes=1), "1min")
     assert frontier_in_brief(frontier, [], None)["assumptions"] == ASSUMED
 
 

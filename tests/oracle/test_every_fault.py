@@ -194,7 +194,7 @@ def test_the_reduced_search_reaches_the_same_states_or_names_the_fault(kind):
 @every_fault
 def test_the_automatic_search_breaks_the_same_promises(kind):
     unreached, expected = promises(kind)
-    found = survival(Office(), unreached, Faults(**budgets(kind)), math.inf, deadlock=False)
+    found, _ = survival(Office(), unreached, Faults(**budgets(kind)), math.inf, deadlock=False)
     assert {standing.property.name for standing in found.standings if standing.breaks} == expected
 
 

@@ -224,9 +224,9 @@ def test_a_file_that_cannot_be_imported_is_reported_as_pytest_does(session):
 def test_the_advice_on_an_endless_search_is_not_captured(session):
     source = """
 from everyway.explorer.growth.parts import GrowingPart, Growth
-from everyway.explorer.growth.probe import log_growth
+from everyway.api.growth_trial import GrowthNote, log_growth
 
 def test_endless():
-    log_growth(Growth("n", 4, "3", parts=(GrowingPart("n", (0, 1, 2, 3)),)), None)
+    log_growth(GrowthNote(Growth("n", 4, "3", parts=(GrowingPart("n", (0, 1, 2, 3)),)), None))
 """
     session(source).stderr.fnmatch_lines(["everyway: n keeps growing, * add bound={'n': 3}"])

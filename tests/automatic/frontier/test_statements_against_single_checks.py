@@ -131,7 +131,7 @@ def test_single_checks_confirm_the_frontier_of_a_generated_system(seed, kind):
 def test_survival_agrees_with_single_checks_of_the_largest_budgets(seed):
     model, most = Generated(str(seed)), {"losses": 3, "crashes": 2, "restarts": 2}
     for name in ("safe", "leaves"):
-        found = survival(model, name, Faults(**most), math.inf)
+        found, _ = survival(model, name, Faults(**most), math.inf)
         corners = [single_check(model, faults)[0][name] for faults in with_any_restarts(most)]
         holds = set(corners) == {Outcome.HOLDS}
         assert (found.is_done, bool(found[name].breaks)) == (holds, not holds)

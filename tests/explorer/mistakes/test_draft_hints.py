@@ -159,8 +159,8 @@ def test_a_running_check_names_the_counter_once_and_so_does_its_report(monkeypat
     report = check(pair(Client()), ANYTHING, max_states=500)
     assert report.growth.component == "node A, field issued"
     assert caplog.messages == [
-        "A.issued keeps growing, so the search may never end. "
-        "To check it only up to a bound, and miss any bug beyond that, add bound={'A.issued': 3}"
+        "A.issued keeps growing, so the search may never end. No bug lies within a small bound. "
+        "To end the check at that bound, and miss any bug beyond that, add bound={'A.issued': 3}"
     ]
 
 

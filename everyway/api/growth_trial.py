@@ -1,0 +1,130 @@
+"""Turns the trial of a bound (``conclusion/bound_trial.py``) into the report of a check, or into a note beside it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from attrs import frozen
+
+from everyway.explorer import Check, Growth
+from everyway.explorer.conclusion.bound_trial import BoundTrial, TrialResult, try_bound
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.growth.probe import describe_growth
+from everyway.explorer.resolvers.implicit import reported
+from everyway.language.transition_system import TransitionSystem
+from everyway.support.errors import ModelError
+
+from .plain_diagram import plain_diagram
+from .report import Report, run_to_show
+
+if TYPE_CHECKING:
+    from everyway.counterexamples.trace import Trace
+
+_RESULT_TEXTS = {
+    TrialResult.VIOLATION: "The violation above lies within a small bound",
+    TrialResult.LASTING_STALL: "The run above stalls within a small bound",
+    TrialResult.STALL: "The run above stalls within a small bound, but may progress later",
+    TrialResult.UNDECIDED: "A short check within a bound found no bug, and was undecided",
+    TrialResult.NO_FAILURE: "No bug lies within a small bound",
+}
+
+
+@frozen
+class GrowthNote:
+    """What the user is told at once about a search that goes on although a part of its state keeps growing."""
+
+    growth: Growth
+    system: TransitionSystem
+    result: TrialResult | None = None
+    """None if no bound was tried."""
+    run: Trace | None = None
+    """The violation or the stall that the trial has found."""
+
+    def describe(self, *, in_python: bool = False) -> str:
+        """Return the text that follows the run, with the option or the keyword that ends the search."""
+        tried = "" if self.result is None else _RESULT_TEXTS[self.result]
+        return describe_growth(self.growth, self.system, in_python=in_python, tried=tried)
+
+
+def log_growth(note: GrowthNote) -> None:
+    """Log a note. A warning could become an error, and would then fail a check that is merely slow."""
+    import logging
+
+    text = note.describe(in_python=True)
+    if note.run is not None:
+        text = f"{note.run.headline}\n{plain_diagram(note.run, note.run.headline)}\n{text}"
+    # The pytest plugin prints a record with this mark at once.
+    logging.getLogger("everyway").warning(text, extra={"may_never_end": True})
+
+
+class TrialOfGrowth:
+    """Tries the advised bound beside one search, and keeps the failure that it finds.
+
+    Args:
+        check: the check without that bound.
+        began: when its time limit began, by ``time.monotonic()``.
+        may_end: False if the user has asked for the whole space. A failure is then shown, and the search goes on.
+    """
+
+    def __init__(self, check: Check, began: float, *, may_end: bool = True) -> None:
+        self._may_end = may_end
+        self._check = check
+        self._began = began
+        self._tried: Growth | None = None
+        self._failure: Report | ModelError | None = None
+        self.has_lasting_stall = False
+
+    @property
+    def ends_search(self) -> bool:
+        """Whether a violation, a lasting stall or an error of the model was found, and may end the search."""
+        return self._may_end and self._failure is not None
+
+    def failure(self) -> Report | None:
+        """Return the report of the failure, if there is one. Raises the model's error if that is the failure."""
+        if isinstance(self._failure, ModelError):
+            raise self._failure
+        return self._failure
+
+    def run(self, growth: Growth, on_note: Callable[[GrowthNote], None] | None) -> None:
+        """Try the bound of a growth, once. If the search goes on, call ``on_note``."""
+        if self._failure is not None or growth is self._tried:
+            return
+        self._tried = growth
+        try:
+            note = self._try(growth)
+        except ModelError as error:  # the paused search would take it for an error in its own state
+            self._failure = error
+            return
+        if note is not None and on_note is not None:
+            on_note(note)
+
+    def _try(self, growth: Growth) -> GrowthNote | None:
+        check = self._check
+        if check.bound | growth.bound == check.bound:
+            return GrowthNote(growth, check.system)
+        trial = try_bound(check, growth.bound, time.monotonic() - self._began)
+        report = self._report_of(trial, growth)
+        self.has_lasting_stall = trial.result is TrialResult.LASTING_STALL
+        if self.has_lasting_stall or trial.result is TrialResult.VIOLATION:
+            self._failure = report
+        if self.ends_search:
+            return None
+        has_run = trial.result not in (TrialResult.UNDECIDED, TrialResult.NO_FAILURE)
+        return GrowthNote(growth, check.system, trial.result, run_to_show(report) if has_run else None)
+
+    def _report_of(self, trial: BoundTrial, growth: Growth) -> Report:
+        return Report(
+            trial.check,
+            reported(trial.conclusion.verdicts),
+            trial.search.statistics,
+            is_complete=False,
+            stopped=f"stopped at a failure within {trial.check.bound}, because {growth.name} keeps growing",
+            stopped_by=StopReason.DECIDED,
+            findings=trial.conclusion.findings,
+            growth=growth,
+            search=trial.search,
+            began=self._began,
+            is_trial=True,
+        )
