@@ -12,24 +12,29 @@ from collections.abc import Iterator
 from attrs import evolve, frozen
 
 from everyway.explorer import Check, Finding, Outcome, Verdict
+from everyway.explorer.conclusion.early_timeouts import unaware_of_timeouts, with_early_timeouts
 from everyway.explorer.conclusion.more_copies import PROBE_STATES
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.safeguards.copies import has_reached_bound
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language import System, UsageError
+from everyway.language import ModelError, System, UsageError
+from everyway.language.boundary import boundary_of
 from everyway.language.finding import Basis
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD
 from everyway.support.naming import counted, enumerated
 from everyway.support.quantity import Count, parse_count
 
-from .check import run
+from .check import run, run_briefly
 from .report import Report
 
 _SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP, PropertyKind.NO_DEADLOCK)
 _CYCLES_NOT_SEARCHED = (
-    "a late timeout may be due in an endless exchange of messages that crosses the depth limit, and too many states "
-    "lie beyond it to rule this out. Pass engine='reference', which is slower, or timeouts='early'"
+    "a late timeout may be due in an endless exchange of messages that crosses the depth limit. "
+    "Leave out up_to_depth, and give a bound if a counter keeps growing"
 )
+MIN_FURTHER_WORK = 10.0
+FURTHER_WORK_FACTOR = 20
+"""A search that settles missed timeouts gets so many times the work of the first, and at least ``MIN_FURTHER_WORK``."""
 
 
 @frozen
@@ -78,8 +83,19 @@ class DepthBound:
 
     def _failed_verdicts(self, report: Report) -> list[Verdict]:
         doubts = [finding.text for finding in report.findings if finding.code == TIMEOUT_HELD]
-        if _may_miss_late_timeouts(report):
+        unbroken = [one.property for one in report.verdicts if self._needs_longer_run(report, one)]
+        if unbroken and _may_miss_late_timeouts(report) and not _comes_to_rest(report):
             doubts.append(_CYCLES_NOT_SEARCHED)
+        if unbroken and doubts:
+            check = evolve(report.check, properties=unbroken)
+            if self._holds_with_early_timeouts(check, report):
+                doubts.clear()
+            elif (whole := _at_any_depth(check, report)) is not None:
+                others = [one for one in report.verdicts if one.property not in unbroken]
+                return [
+                    *self._failed_verdicts(whole),
+                    *(one for one in others if one.outcome is not Outcome.HOLDS),
+                ]
         failed = []
         for verdict in report.verdicts:
             if verdict.outcome is Outcome.HOLDS:
@@ -89,6 +105,16 @@ class DepthBound:
             elif doubts:  # the timeout may be due within the depth
                 failed.append(Verdict(verdict.property, Outcome.UNKNOWN, why=doubts[0]))
         return failed
+
+    def _holds_with_early_timeouts(self, check: Check, first: Report) -> bool:
+        """Return whether the claim holds if timeouts may fire at any time. That includes every run with late ones.
+
+        It also includes every deadlock: in a state without other steps, some running timeout fires under both rules.
+        """
+        if len(unaware_of_timeouts(check.system, check.properties)) < len(check.properties):
+            return False
+        early = _further_search(evolve(check, system=with_early_timeouts(check.system)), first)
+        return early is not None and not self._failed_verdicts(early)
 
     def _needs_longer_run(self, report: Report, verdict: Verdict) -> bool:
         """Return whether a search has shown that any violation of a safety promise lies beyond the depth."""
@@ -123,6 +149,37 @@ class DepthBound:
         for verdict in self._failed_verdicts(probe):
             if verdict.outcome is Outcome.VIOLATED or verdict.unconfirmed is not None:
                 yield probe, verdict
+
+
+def _at_any_depth(check: Check, first: Report) -> Report | None:
+    """Return the breadth-first search of all states, which misses no timeout; None if they are too many."""
+    limits = evolve(check.limits, max_depth=None)
+    whole = _further_search(evolve(check, limits=limits, search="bfs", stop_when_decided=False), first)
+    if whole is None or not whole.is_complete or whole.system.copies != check.system.copies:
+        return None
+    return None if any(finding.code == TIMEOUT_HELD for finding in whole.findings) else whole
+
+
+def _further_search(check: Check, first: Report) -> Report | None:
+    """Run a check with limited work. Return None if the model raises an error in a run that the claim excludes."""
+    max_work = max(MIN_FURTHER_WORK, FURTHER_WORK_FACTOR * first.statistics.work)
+    try:
+        return run_briefly(check, max_work, spent_seconds=time.monotonic() - first.began)
+    except ModelError:
+        return None
+
+
+def _comes_to_rest(report: Report) -> bool:
+    from everyway.explorer.engines.tables.quiescence import comes_to_rest
+    from everyway.explorer.engines.tables.search import TableSearch
+
+    search = report.search
+    if type(search) is not TableSearch or boundary_of(report.system) is not None:  # a boundary ends runs too
+        return False
+    try:
+        return bool(search.time_limit.try_call(lambda: comes_to_rest(search)))
+    except ModelError:  # it lies beyond the depth
+        return False
 
 
 def _may_miss_late_timeouts(report: Report) -> bool:

@@ -31,11 +31,16 @@ def waiting_promises(system: TransitionSystem, verdicts: Iterable[Verdict]) -> l
         for verdict in verdicts
         if verdict.rests_on_boundary and verdict.property.kind in SAFETY
     ]
-    if not (waiting and isinstance(system, System) and system.has_late_timeouts) or system.clocked:
+    return unaware_of_timeouts(system, waiting)
+
+
+def unaware_of_timeouts(system: TransitionSystem, promises: Collection[Property]) -> list[Property]:
+    """Return the promises that cannot tell a late timeout from an early one; none if the system has no late ones."""
+    if not (promises and isinstance(system, System) and system.has_late_timeouts) or system.clocked:
         return []
     observers = ModelCode([type(observer) for observer in system.initial_observers])
     observed = {name for function in observers.functions for name in names_in(function.__code__)}
-    return [prop for prop in waiting if _MODE_NAMES.isdisjoint(observed | names_used([prop]))]
+    return [prop for prop in promises if _MODE_NAMES.isdisjoint(observed | names_used([prop]))]
 
 
 def with_early_timeouts(system: System) -> System:

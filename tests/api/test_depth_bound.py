@@ -1,10 +1,12 @@
 """``assert_holds(up_to_depth=N)`` passes only if no run of at most N steps violates a promise."""
 
+import random
+
 import pytest
 from attrs import frozen
 from testkit.automata import REPLY, Automata, Automaton, automata, in_phase
 
-from everyway import Limits, Outcome, UsageError, eventually, every_step, never, possible, recoverable
+from everyway import Limits, Outcome, UsageError, check, eventually, every_step, never, possible, recoverable
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds
 
 pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
@@ -78,22 +80,61 @@ def test_what_needs_more_steps_gets_a_notice():
         assert_holds("2pc", "agreement", losses=1, up_to_depth=1, strict=True)
 
 
-def test_cycles_that_were_not_searched_for_late_timeouts_fail_the_assertion(monkeypatch):
+WAYS = {"rest": "_comes_to_rest", "early": "DepthBound._holds_with_early_timeouts", "whole": "_at_any_depth"}
+PATIENT = never(in_phase("B", 1), name="patient")
+TIMER = [(0, "timeout", 1)]
+
+
+def settle_only_by(monkeypatch, *ways):
+    """Switch off the look-ahead beyond the depth, and the other ways to rule out a missed timeout."""
     monkeypatch.setattr("everyway.explorer.engines.tables.search.MAX_STATES_BEYOND_DEPTH", 0)
-    with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
-        assert_holds("2pc", "agreement", crashes=1, up_to_depth=6)
-    assert_holds("2pc", "agreement", crashes=1, up_to_depth=6, engine="reference")
-    assert_holds("2pc", "agreement", crashes=1, up_to_depth=6, timeouts="early")
+    for way, function in WAYS.items():
+        if way not in ways:
+            monkeypatch.setattr(f"everyway.api.depth_bound.{function}", lambda *_: None)
 
 
-def test_a_look_ahead_that_gives_up_fails_the_assertion(monkeypatch):
-    system = automata([*CHAIN, (5, "choice", 0)], [(0, "timeout", 1)])
-    patient = never(in_phase("B", 1), name="patient")
+@pytest.mark.parametrize("way", WAYS)
+def test_each_further_search_can_rule_out_a_missed_timeout(monkeypatch, way):
+    settle_only_by(monkeypatch, way)
+    assert_holds("2pc", "agreement", crashes=1, up_to_depth=3)
+
+
+@pytest.mark.parametrize("way", ["rest", "whole"])
+def test_a_design_that_needs_late_timeouts_passes(monkeypatch, way):
+    settle_only_by(monkeypatch, way, "early")
+    assert_first_fails_at(6, automata(CHAIN, TIMER), PATIENT)
+
+
+def test_a_timeout_in_a_livelock_across_the_limit_is_found_or_fails_the_assertion(monkeypatch):
+    system = automata([*CHAIN, (5, "choice", 0)], TIMER)
     with pytest.raises(CounterexampleFound, match="violated in 1 step"):
-        assert_holds(system, patient, up_to_depth=2)
+        assert_holds(system, PATIENT, up_to_depth=2)
+    settle_only_by(monkeypatch, *WAYS)
+    with pytest.raises(CounterexampleFound, match="violated in 1 step"):
+        assert_holds(system, PATIENT, up_to_depth=2)
+    settle_only_by(monkeypatch, "rest", "early")
     monkeypatch.setattr("everyway.explorer.engines.tables.search.MAX_STATES_BEYOND_DEPTH", 2)
     with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
-        assert_holds(system, patient, up_to_depth=2)
+        assert_holds(system, PATIENT, up_to_depth=2)
+
+
+def random_automata(seed):
+    """Return a node that may loop by choices or by retries, and a timer that may await it."""
+    rng = random.Random(seed)
+    kinds = rng.choice([["choice"], ["timeout"], ["choice", "timeout"]])
+    steps = [(phase, rng.choice(kinds), phase + 1) for phase in range(4)]
+    steps += [(rng.randint(3, 4), rng.choice(kinds), rng.randrange(3)) for _ in range(rng.randrange(3))]
+    return Automata((Automaton(tuple(steps)), Automaton(tuple(TIMER), awaited=rng.choice([(), ("A",)]))))
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_a_pass_without_the_look_ahead_agrees_with_the_reference_engine(monkeypatch, seed):
+    settle_only_by(monkeypatch, *WAYS)
+    system = random_automata(seed)
+    shortest = check(system, PATIENT, engine="reference")["patient"].length
+    assert_holds(system, PATIENT, up_to_depth=shortest - 1)
+    with pytest.raises(CounterexampleFound, match=f"violated in {shortest} step"):
+        assert_holds(system, PATIENT, up_to_depth=shortest)
 
 
 @pytest.mark.parametrize("kind", [eventually, recoverable])

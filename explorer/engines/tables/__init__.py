@@ -16,6 +16,7 @@ The work on a block of states (``worker.py``):
 The search:
     ``search.py`` expands blocks in an ``order.py`` and stores new states in ``states.py``. ``explored.py`` recovers
     paths and edges, ``verdicts.py`` builds the verdicts, and ``checkpoints/`` saves and resumes a search.
+    ``quiescence.py`` shows that a depth limit has hidden no late timeout.
 """
 
 from everyway.support.address_space import require_library
