@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from attrs import evolve
 
 from everyway.automatic.frontier.frontier import Break, Ending, Frontier
-from everyway.explorer import Check
+from everyway.explorer import Check, Limits, Outcome, Verdict
 from everyway.explorer.growth.probe import MAX_SECONDS, is_library_model, probe_growth
-from everyway.language import System
+from everyway.language import ModelError, System
 from everyway.language.boundary import parts_of
+from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.transition_system import fault_budgets, has_parts
 
+from .check import run_briefly
+
+RECHECK_WORK = 1.5
+"""The limit of each search that tries a check before it is printed, in units of about a second."""
 HURRIED_PROBE_SECONDS = 1.0
 """After Ctrl-C or the end of ``--within``, the user expects a quick exit. A stuck handler gets no more either."""
 
@@ -20,26 +27,51 @@ def recheck_of(frontier: Frontier, found: Break) -> Check:
 
     A violation ends even a search of infinitely many states, but the search of a fixed design needs the bound.
     """
-    check, path = found.check, found.verdict.path
-    if not has_parts(check.system):
-        return check
+    check = found.check
     faults = fault_budgets(check.system)
     if isinstance(check.system, System) and not (faults.crashes or faults.partitions or faults.cuts):
         # The run may be from the search with fair repairs, but has nothing to repair.
         check = evolve(check, system=check.system.replace(fairness=frontier.check.system.fairness))
-    stall = found.verdict.stall
-    if stall is not None and stall.found_within:
+    seconds = HURRIED_PROBE_SECONDS if _is_hurried(frontier) else MAX_SECONDS
+    return bounded_around(check, found.verdict, frontier.check.bound, seconds)
+
+
+def bounded_around(
+    check: Check, run: Verdict, bound: Bound = NO_BOUND, max_seconds: float = MAX_SECONDS
+) -> Check:
+    """Return a check that finds a run again, within ``bound`` and a bound on whatever else grows."""
+    if not has_parts(check.system):
+        return check
+    if run.stall is not None and run.stall.found_within:
         # A bound around the whole run is wider. Its waits may be too many to follow, and the check would then pass.
-        return check.with_added_bound(stall.found_within)
-    bound = frontier.check.bound
+        return check.with_added_bound(run.stall.found_within)
     if not is_library_model(check.system):
         # The bug may have ended the search before it saw what grows under these faults.
-        is_hurried = frontier.stuck_call or frontier.ended_by in (Ending.INTERRUPT, Ending.MAX_SECONDS)
-        growth = probe_growth(
-            check.with_added_bound(bound).system,
-            max_seconds=HURRIED_PROBE_SECONDS if is_hurried else MAX_SECONDS,
-        )
+        growth = probe_growth(check.with_added_bound(bound).system, max_seconds=max_seconds)
         if growth is not None:
             bound = growth.bound | bound
-    states = [visit.state for visit in path or ()]
+    states = [visit.state for visit in run.path or ()]
     return check.with_added_bound(parts_of(check.system).widen(bound, states) | check.bound)
+
+
+def finding_again(frontier: Frontier, found: Break) -> Check | None:
+    """Return a single check that is known to find a break; None if there is none.
+
+    A shortest run, a stall and an unreached goal come from an exhaustive search. Any other run may come from a sample,
+    and lie far beyond the reach of a breadth-first search. So its check is tried, first plainly and then reduced.
+    """
+    check, verdict = recheck_of(frontier, found), found.verdict
+    if verdict.is_shortest or verdict.path is None or verdict.outcome is Outcome.UNKNOWN:
+        return check
+    seconds = HURRIED_PROBE_SECONDS if _is_hurried(frontier) else None
+    limits = Limits(max_seconds=seconds, max_memory=frontier.max_memory)
+    plain = evolve(check, limits=limits, search="bfs", engine="auto", reduce=False, stop_when_decided=True)
+    for candidate in (plain, evolve(plain, reduce=True)):
+        with suppress(ModelError):  # the printed command would end with it too
+            if run_briefly(candidate, RECHECK_WORK).verdicts[0].outcome is Outcome.VIOLATED:
+                return candidate
+    return None
+
+
+def _is_hurried(frontier: Frontier) -> bool:
+    return bool(frontier.stuck_call) or frontier.ended_by in (Ending.INTERRUPT, Ending.MAX_SECONDS)

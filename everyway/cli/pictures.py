@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import typer
 
-from everyway.api.report import Report, run_to_show
+from everyway.api.report import Report, run_of_verdict, run_to_show, verdict_to_show
 from everyway.explorer import Check, Outcome, Statistics
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import UsageError
@@ -89,20 +89,24 @@ def save_as_page(
 
 
 def save_test(report: Report, paths: Sequence[Path], *, silent: bool) -> None:
-    """Write the shortest counterexample as a test."""
+    """Write the shortest counterexample, or else a stall, as a test."""
     if not paths:
         return
     from everyway.reports.regression import as_test
 
-    verdict = report.shown()
-    if verdict is None or verdict.path is None or verdict.outcome is not Outcome.VIOLATED:
+    verdict = verdict_to_show(report)
+    is_violation = verdict is not None and verdict.path is not None and verdict.outcome is Outcome.VIOLATED
+    if not is_violation:
+        verdict = next((one for one in report.verdicts if one.has_stalled), None)
+    trace = None if verdict is None else run_of_verdict(report, verdict)
+    if verdict is None or trace is None:
         reason = "no counterexample was found."
         if any(one.unconfirmed for one in report.verdicts):
             reason = "the run is no proof of a bug. Use assert_holds, which fails until the promise holds."
         typer.echo(f"no test to write: {reason}", err=True)
         return
     for path in paths:
-        write_python(path, as_test(report, verdict, report.trace(verdict), folder=path.parent))
+        write_python(path, as_test(report, verdict, trace, folder=path.parent))
         if not silent:
             line = f"saved {path}: it fails until '{claim_of(verdict.property)}' holds"
             typer.echo(printable(line), file=results())

@@ -133,6 +133,15 @@ def test_an_assertion_with_a_bound_passes_only_the_right_draft(name, version, as
         assertion(draft[version](), bound=draft["BOUND"], **draft["FAULTS"])
 
 
+@pytest.mark.campaign
+@pytest.mark.parametrize("name", [name for name, version in CASES if version == "Wrong"])
+def test_an_assertion_without_a_bound_shows_the_bug(name, caplog):
+    draft = DRAFTS[name]
+    with pytest.raises(CounterexampleFound) as failure:
+        assert_holds(draft["Wrong"](), max_states=300_000, **draft["FAULTS"])
+    assert failure.value.trace is not None or "The run above stalls" in caplog.text
+
+
 @pytest.mark.parametrize(("name", "version"), cases(("lockout", "tickets")))
 def test_a_resumed_check_keeps_its_bound(name, version, tmp_path):
     assert run(name, version, *options_of(name), "--max-states=2", f"--checkpoint={tmp_path}")[0] == 3
@@ -142,10 +151,10 @@ def test_a_resumed_check_keeps_its_bound(name, version, tmp_path):
 
 
 @pytest.mark.sampled(3)
-@pytest.mark.parametrize("name", [name for name, draft in DRAFTS.items() if "BREAKS" in draft])
+@pytest.mark.parametrize("name", [name for name, version in CASES if version == "Wrong"])
 def test_a_written_test_fails_and_keeps_the_bound(name, tmp_path):
     file = tmp_path / "test_bug.py"
-    assert run(name, "Wrong", *options_of(name), f"--as-test={file}")[0] == 1
+    assert run(name, "Wrong", *options_of(name), f"--as-test={file}")[0] == exit_code(name, "Wrong")
     assert "bound={" in file.read_text(encoding="utf-8")
     [test] = [value for key, value in runpy.run_path(str(file)).items() if key.startswith("test_")]
     with pytest.raises(CounterexampleFound):
