@@ -148,7 +148,7 @@ def wants_automatic_search(given: GivenOptions, run: RunOptions, subject: Any) -
     if not run.on or run.on.startswith(MPI_PREFIX):  # mpi:N splits a single check
         requests.discard("--on")
     if requests:
-        if others := given.flags(Role.SINGLE):
+        if others := [flag for flag in given.flags(Role.SINGLE) if flag != "--as-test"]:
             raise UsageError(
                 f"{others[0]} is for a single check; leave it out, or leave out {enumerated(sorted(requests))}."
             )

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from everyway.api.frontier import report_of, trace_of
-from everyway.api.recheck import recheck_of
+from everyway.api.recheck import finding_again
 from everyway.api.shown_breaks import break_to_show, bugs_to_show
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.frontier import (
@@ -186,11 +186,17 @@ def untried_faults(frontier: Frontier) -> Iterator[str]:
 def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
     """Return the assumed limits that are below the fault budgets at which the search started.
 
-    After a bug they matter only if another promise is undecided.
+    After a bug they matter only if another promise is undecided, or if a bug exceeds them too.
     """
     system, names = frontier.check.system, {prop.name for prop in frontier.check.properties}
     is_undecided = any(one.outcome is Outcome.UNKNOWN for one in frontier.standings)
-    if frontier.mistakes and not is_undecided:
+    are_bugs_assumed = all(
+        assumption.allows(bug.verdict.property.name, fault_budgets(bug.check.system))
+        for bug in frontier.mistakes
+        if bug.verdict.path is not None
+        for assumption in fault_assumptions(system)
+    )
+    if frontier.mistakes and are_bugs_assumed and not is_undecided:
         return {}
     given = {kind: budget.count for kind, budget in fault_budgets(system) if not FAULTS[kind].is_on_request}
     relevant = [one for one in fault_assumptions(system) if any(map(one.applies_to, names))]
@@ -638,12 +644,17 @@ def break_command(found: Break, words: Sequence[str], options: Sequence[str]) ->
     return command_line(["everyway", "check", *words, *environment, *_check_arguments(found), *options])
 
 
-def recheck_command(frontier: Frontier, words: Sequence[str]) -> str:
-    """Return the single check that finds the leading bug or stall, to run on a fix; empty if there is none."""
+def recheck_command(frontier: Frontier, words: Sequence[str], same_search: str) -> str:
+    """Return the command that finds the leading bug or stall, to run on a fix; empty if there is no such run.
+
+    That is a single check if one finds it, and otherwise ``same_search``, which repeats the automatic search.
+    """
     found = break_to_show(frontier)
     if found is None or not found.is_mistake or frontier.outcome is Outcome.HOLDS:
         return ""
-    return break_command(evolve(found, check=recheck_of(frontier, found)), words, ())
+    if (check := finding_again(frontier, found)) is None:
+        return same_search
+    return break_command(evolve(found, check=check), words, ["--reduce"] if check.reduce else [])
 
 
 def commands(frontier: Frontier, words: Sequence[str], output: Sequence[str] = ()) -> Iterator[str]:

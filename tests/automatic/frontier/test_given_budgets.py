@@ -91,7 +91,7 @@ def test_a_violation_is_named_and_classified_by_the_faults_that_it_needs(promise
 
 def test_an_unspent_budget_stays_if_the_promise_needs_it():
     promise = always(lambda world: world["R"].count < 1 or not world.faults_left("losses"), name="p")
-    assert breaks(search(promise, {"losses": 0}, losses=1, crashes=1)) == [("1 loss", False)]
+    assert breaks(search(promise, {"losses": 0}, losses=1, crashes=1)) == [("1 loss", True)]
 
 
 def test_an_unreached_goal_is_a_bug_also_outside_the_assumptions():
@@ -101,7 +101,7 @@ def test_an_unreached_goal_is_a_bug_also_outside_the_assumptions():
 
 def test_a_start_outside_the_assumptions_is_reported_with_a_command_within_them():
     found = search(once, {"duplicates": 0}, losses=1, duplicates=1, cuts=1, wipes=1)
-    assert (found.outcome, breaks(found)) == (Outcome.UNKNOWN, [("1 duplicate", False)])
+    assert (found.outcome, breaks(found)) == (Outcome.VIOLATED, [("1 duplicate", True)])
     assert list(untried_faults(found)) == [
         "the assumed faults (duplicates ≤ 0): the search started above them, and may have missed a bug",
     ]
@@ -121,7 +121,7 @@ def test_the_lines_below_the_table_repeat_no_cell_that_holds():
     ]
 
 
-def test_a_bug_in_one_promise_leaves_the_advice_for_an_undecided_one():
+def test_a_bug_in_one_promise_leaves_the_advice_for_one_that_fails_outside_the_assumptions():
     found = search([once, arrives], {"duplicates": 0}, losses=1, duplicates=1)
-    assert [one.outcome for one in found.standings[:2]] == [Outcome.UNKNOWN, Outcome.VIOLATED]
+    assert [one.outcome for one in found.standings[:2]] == [Outcome.VIOLATED, Outcome.VIOLATED]
     assert list(deciding_commands(found, ["pings"])) == ["everyway check pings --losses 1 --climb"]

@@ -40,6 +40,7 @@ from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated
 
+from .given_faults import judge_given_faults
 from .standings import (
     breaks_of,
     combination,
@@ -94,6 +95,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         if breaks[name] or not is_implicit(prop) or first_doubt(evidence, name) is not None
     ]
     standings = tuple(standing_of(evidence, extent, prop, breaks[prop.name]) for prop in shown)
+    standings = tuple(judge_given_faults(climb, standing) for standing in standings)
     covered = tuple(combination(evidence, config) for config in extent.covered())
     standings, findings = conclude_standings(
         evidence, standings, findings, _probe_check(climb, covered, max_faults)

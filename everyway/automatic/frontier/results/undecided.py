@@ -38,6 +38,11 @@ def _limit_reached(climb: Climb, config: Configuration) -> str:
     for name in climb.evidence.properties:
         if climb.evidence.has_stalled(name, config) and not climb.evidence.is_held(name, config):
             return f"not searched for '{name}', which may already be broken"
+    evidence = climb.evidence
+    is_broken_at_start = any(evidence.is_broken(name, evidence.space.default) for name in evidence.properties)
+    has_given_faults = any(axis.is_fault and axis.usual for axis in evidence.axes)
+    if has_given_faults and is_broken_at_start:
+        return "every check also had the given faults"
     if bound := climb.history.unfinished_bounds.get(config):
         return f"no search finished, even while {bound}"
     if (growth := find_growth(climb, config)) is not None:
