@@ -10,7 +10,7 @@ from everyway.counterexamples.causes.evidence import find_evidence
 from everyway.counterexamples.causes.setbacks import find_setbacks
 from everyway.counterexamples.explaining.headline import describe_miss, describe_round, describe_unmet_goal
 from everyway.counterexamples.runs.continuation import continuation_of, continued
-from everyway.counterexamples.runs.rounds import find_round
+from everyway.counterexamples.runs.rounds import find_round, last_round
 from everyway.counterexamples.trace import Trace
 from everyway.counterexamples.wording.missed_goal import MissedGoal
 from everyway.counterexamples.wording.sentences import capitalized
@@ -31,11 +31,18 @@ def replayed_stall(
     times: tuple[Fraction, ...] | None,
     *,
     starves_timer: bool,
+    loop_steps: int = 0,
 ) -> Trace:
-    """Return the trace of a run that waits for a goal after ``owed_from`` steps, up to the end of its first round."""
+    """Return the trace of a run that waits for a goal after ``owed_from`` steps, up to the end of its first round.
+
+    If the run is known to repeat its last ``loop_steps``, these are the round.
+    """
     fresh = system.again() if isinstance(system, System) else system
     trace = unfinished_trace(fresh, goal.atom, schedule, timing, times)
-    if trace.loop is None and timing is None:  # the repetitions of a round ignore time bounds
+    if loop_steps:
+        with short_lookahead(fresh):
+            trace = evolve(trace, round=last_round(fresh, schedule_of(trace), loop_steps, goal.is_met))
+    elif trace.loop is None and timing is None:  # the repetitions of a round ignore time bounds
         with short_lookahead(fresh):
             repeated = find_round(fresh, schedule_of(trace), owed_from, goal.is_met)
         if repeated is not None:

@@ -39,6 +39,18 @@ def find_round(
     return None
 
 
+def last_round(
+    system: TransitionSystem, run: Sequence[Transition], length: int, is_goal: Callable[[Any], bool]
+) -> Round:
+    """Return the round of a run that is known to repeat its last ``length`` steps."""
+    first = len(run) - length
+    ends = None
+    with suppress(EverywayError):
+        ends = _repeat(system, run[first:], MIN_REPETITIONS, is_goal)
+    states = [run[first - 1][1], *(ends or [run[-1][1]])]
+    return Round(first, len(run) - 1, _describe_growth(states))
+
+
 def _candidates(
     run: Sequence[Transition], earliest: int, is_goal: Callable[[Any], bool]
 ) -> Iterator[tuple[int, int]]:

@@ -75,11 +75,20 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     goal = MissedGoal(prop, name, demand)
     if region is None:
         trace = replayed_stall(
-            system, goal, schedule, owed_from, check.timing, verdict.times, starves_timer=timer is not None
+            system,
+            goal,
+            schedule,
+            owed_from,
+            check.timing,
+            verdict.times,
+            starves_timer=timer is not None,
+            loop_steps=verdict.stall.loop_steps,
         )
     else:
         trace = replayed_lockout(system, goal, schedule)
-    headline = f"{capitalized(trace.property)}: {verdict.why.partition(';')[0]}"  # without any advice
+    headline = (
+        f"{capitalized(trace.property)}: {verdict.why.partition('; for a verdict')[0]}"  # without any advice
+    )
     if isinstance(system, System) and (states := verdict.loop_states):
         trace = evolve(trace, lasting=str(LastingFaults.of(system, states).repairable(system, states[-1])))
     return evolve(

@@ -10,8 +10,8 @@ from everyway import Faults, System
 from everyway.explorer.control.time_limit import TimeLimit
 from everyway.explorer.safeguards.regions.region import ReferenceRegion
 from everyway.explorer.safeguards.regions.tables import TableRegion
-from everyway.explorer.safeguards.stalls.beyond import Beyond
 from everyway.explorer.safeguards.stalls.goal_waits import WaitSearch
+from everyway.explorer.safeguards.stalls.loops import LoopSearch
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.semantics.bound import Bound
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_search_alone_gives_the_verdict_of_the_finite_twin(seed, monkeypatch):
-    monkeypatch.setattr(Beyond, "find_fair_run", lambda *_: None)
+    monkeypatch.setattr(LoopSearch, "find", lambda *_: None)
     monkeypatch.setattr(WaitSearch, "_audit", lambda _: None)
     [(_, holds, answer)] = compare_twins(*random_twins(seed))
     assert answer in ALLOWED_ANSWERS[holds]

@@ -78,6 +78,12 @@ class Doubling:
         self._limits = dict(bound.limits)
         return bound
 
+    def is_beyond_last(self, state: Any) -> bool:
+        """Widen the bound up to the last one, as if no part jumped; return whether a state exceeds even that."""
+        while not self.is_last:
+            self.widen([])
+        return bool(self.exceeded_by([state]))
+
     def doubled(self, bound: Bound, exits: Sequence[Any]) -> Bound:
         """Return twice a bound. It includes the states that have left that, however far they have jumped."""
         limits = []

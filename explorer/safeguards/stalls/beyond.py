@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import random
-from collections import Counter, deque
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from itertools import islice
+from collections import deque
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 from attrs import evolve
@@ -17,7 +16,6 @@ from everyway.explorer.liveness.pending import Obligation
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
 from everyway.language.action import is_fault, is_repair
 from everyway.language.boundary import bound_of, boundary_of
-from everyway.language.fairness import FairnessClass, Strength, fairness_classes
 from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.runs import Transition
@@ -37,12 +35,6 @@ LAST_RUN = 400
 LOCKOUT_RISES, LOCKOUT_WORK = (4, 8, 16), 0.05
 """How far the growing parts may rise in each complete search for a goal. One with more work is the last."""
 MAX_REGION_WORK = 2.0
-FAIR_ROUNDS = 100
-"""A fair run makes no progress if it has this many rounds, in each of which every fair step gets its turn."""
-MAX_IDLE_STEPS, MAX_ROUND_STEPS, MAX_GOAL_STEPS = 1_000, 40, 20
-"""The limits on steps: since the longest run got a round, in one round, and while a goal that must last is true."""
-MAX_STRONG_REFUSALS = 3
-"""A strongly fair step is taken once it has been enabled this often."""
 
 
 class Lockout(NamedTuple):
@@ -53,20 +45,6 @@ class Lockout(NamedTuple):
     no such search has finished, and only random runs were tried."""
     rises: int
     """How often each of its parts has grown in the widest one."""
-
-
-class _FairPoint(NamedTuple):
-    """The end of a run, with what fairness still demands."""
-
-    step: Transition
-    rounds: int = 0
-    steps_left: int = 0
-    """How many more steps the round may take. That is fixed when it begins, as the enabled steps may keep growing."""
-    goal_steps: int = 0
-    owed: frozenset[Hashable] = frozenset()
-    """The weakly fair classes that have been enabled since the round began."""
-    refusals: Mapping[Hashable, int] = {}
-    """How often each strongly fair class was enabled since it was last taken."""
 
 
 class Beyond:
@@ -92,7 +70,6 @@ class Beyond:
         limits = bound_of(system).limits
         self._known = KnownParts(tuple(name for name, _ in limits if len(limits) == 1))
         """A shortcut for the probe, which must find every part if several grow."""
-        self._class_of = fairness_classes(self._system)
         self._choose_evenly: Chooser = random.Random(0).choice
         self._farthest_goal = 0
         """The most steps that a random run has needed. The next state may need as many."""
@@ -111,8 +88,6 @@ class Beyond:
 
     def _is_hopeful(self, state: Any) -> bool:
         return state in self._hopeful or self._obligation.is_met(state)
-
-    # Whether the goal can be reached.
 
     def find_lockout(self, state: Any) -> Lockout | None:
         """Return None if a run from a state reaches the goal, or else how far none does. Raises ``OutOfWorkError``."""
@@ -213,81 +188,3 @@ class Beyond:
         finally:
             self._other_work += runs.work
         return False
-
-    # Whether a fair run can avoid it.
-
-    def find_fair_run(self, starts: Iterable[Any]) -> tuple[int, list[Transition]] | None:
-        """Return the position of a state and a long fair run from there without the goal, if random runs find one."""
-        untried = ([_FairPoint((None, state))] for state in starts)
-        runs = list(islice(untried, 1))
-        rng, most_rounds, idle_steps = self._runs.random, 0, 0
-        best = 0
-        while runs and idle_steps < MAX_IDLE_STEPS and self.work < self._max_work:
-            # Continue the best run from one of its last points, or else try a start: a new one, while there are any.
-            if rng.random() < 0.5:
-                position = best
-            elif (new := next(untried, None)) is not None:
-                position = len(runs)
-                runs.append(new)
-            else:
-                position = rng.randrange(len(runs))
-            kept = len(runs[position]) - int(rng.expovariate(1 / 8)) if position == best else 1
-            run = runs[position][: max(1, kept)]
-            idle_steps += 1 + self._extend_fairly(run)
-            if run[-1].rounds >= FAIR_ROUNDS:
-                return position, [point.step for point in run[1:]]
-            if run[-1].rounds >= most_rounds:
-                idle_steps *= run[-1].rounds == most_rounds
-                runs[position], best, most_rounds = run, position, run[-1].rounds
-        return None
-
-    def _extend_fairly(self, run: list[_FairPoint]) -> int:
-        """Append steps through distinct states until the goal cannot be avoided; return their number."""
-        choose, seen, length = self._runs.new_chooser(), {point.step[1] for point in run}, len(run)
-        while run[-1].rounds < FAIR_ROUNDS and self.work < self._max_work:
-            point = run[-1]
-            steps = self._runs.steps(point.step[1])
-            if steps and all(after in seen or not self._may_take(action) for action, after in steps):
-                steps = self._runs.steps(point.step[1], looks_ahead=True)
-            steps = [step for step in steps if self._may_take(step[0]) and step[1] != point.step[1]]
-            following = self._fair_step(point, steps, seen, choose)
-            if following is None:
-                break
-            run.append(following)
-            seen.add(following.step[1])
-        return len(run) - length
-
-    def _fair_step(
-        self,
-        point: _FairPoint,
-        steps: Sequence[Transition],
-        seen: set[Any],
-        choose: Chooser,
-    ) -> _FairPoint | None:
-        """Choose one of the enabled steps that fairness allows and that avoids the goal; None if there is none."""
-        classes: list[FairnessClass | None] = [self._class_of(action) for action, _ in steps]
-        weak = frozenset(kind.key for kind in classes if kind and kind.strength is Strength.WEAK)
-        strong = {kind.key for kind in classes if kind and kind.strength is Strength.STRONG}
-        if not point.owed & weak:  # each class has been taken or disabled
-            point = point._replace(rounds=point.rounds + 1, steps_left=MAX_ROUND_STEPS + len(weak), owed=weak)
-        owed = point.owed & weak
-        if point.steps_left < 0:
-            return None
-        may_meet_goal = self._obligation.must_last and point.goal_steps < MAX_GOAL_STEPS
-        options = [
-            (step, kind and kind.key)
-            for step, kind in zip(steps, classes, strict=True)
-            if step[1] not in seen and (may_meet_goal or not self._obligation.is_met(step[1]))
-        ]
-        if overdue := {key for key in strong if point.refusals.get(key, 0) >= MAX_STRONG_REFUSALS}:
-            options = [option for option in options if option[1] in overdue]
-        elif self._runs.random.random() < 0.5:
-            options = [option for option in options if option[1] in owed] or options
-        if not options:
-            return None
-        step = choose([step for step, _ in options])
-        key = next(key for other, key in options if other is step)
-        refusals = Counter(point.refusals) + Counter(strong)
-        del refusals[key]
-        goal_steps = point.goal_steps + 1 if may_meet_goal and self._obligation.is_met(step[1]) else 0
-        return _FairPoint(step, point.rounds, point.steps_left - 1, goal_steps, owed - {key}, refusals)

@@ -7,8 +7,9 @@ its attempts. So each state in which the goal is owed, and cannot be reached wit
 - If a complete search within a much wider bound does not, the run has *stalled*. That is no proof, as the goal may lie
   further away, so the promise is undecided.
 - A temporal promise also fails if a fair run can avoid the goal, as when two proposers outbid each other for ever.
-  ``goal_waits.py`` searches for that. Unless it shows that all waits end, random runs follow. They reach further than
-  a complete search where messages pile up. A long one is a stall too, but their failure supports no pass.
+  ``loops.py`` samples such runs, which is cheap. ``goal_waits.py`` searches all of them, and alone supports a pass.
+- If a partition makes those waits too many, they are searched again with the heal first, and the pass says so. Loops
+  may still delay the heal, and ``long_partitions.py`` delays it for thousands of steps.
 """
 
 from __future__ import annotations
@@ -16,17 +17,21 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
-from itertools import chain, islice, zip_longest
+from functools import cached_property, partial
+from itertools import chain, islice, takewhile, zip_longest
 from typing import Any, cast
 
 from attrs import evolve
 
 from everyway.explorer.engine import Explored
+from everyway.explorer.growth.weighted_runs import WORK_PER_STATE
 from everyway.explorer.liveness.boundary import NOT_FOLLOWED
 from everyway.explorer.liveness.pending import Obligation, PendingStates, StoredGraph, StuckStates
+from everyway.explorer.safeguards.regions.doubling import Doubling
 from everyway.explorer.safeguards.regions.region import OutOfWorkError, ReferenceRegion, Region
 from everyway.explorer.safeguards.regions.tables import WORK_PER_CALL, TableRegion
 from everyway.explorer.verdict import (
+    HEAL_SCOPE,
     TOO_MANY_WAITS,
     Outcome,
     Path,
@@ -40,7 +45,6 @@ from everyway.explorer.verdict import (
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.action import is_repair
 from everyway.language.boundary import bound_of, own_boundary
-from everyway.language.fairness import Strength, fairness_classes
 from everyway.language.semantics.runs import Transition, follow, trigger_of
 from everyway.language.shared import Shared
 from everyway.language.system import System
@@ -52,13 +56,25 @@ from everyway.support.naming import enumerated
 from .beyond import Beyond, Lockout
 from .goal_waits import Followed, GoalWaits
 from .held_timers import SHOWN_STEPS, timer_that_never_fires
+from .long_partitions import LongPartitions
+from .loops import LoopSearch, RepeatedLoop
+from .persistence import fair_steps
+from .waiting_runs import WaitSemantics, is_heal, may_rely_on, visits_of
 
-MAX_FAIR_STARTS, MAX_DECODED_STATES = 64, 400
-"""Fair runs begin in at most so many states outside the boundary, which are chosen among this many."""
+MAX_STARTS, MAX_DECODED_STATES = 64, 400
+"""Random runs begin in at most so many states outside the boundary, which are chosen among this many."""
 EARLY_STATES = 200
 """This many stuck states are examined in the order of the search, and the others from the last one backwards."""
 MAX_SEARCH_WORK = 20.0
 """After this much work, only short random runs go on. Their work is proportional to the number of states."""
+FIRST_LOOP_WORK, LOOP_WORK_PER_EXIT, MAX_FIRST_LOOP_WORK = 0.05, 0.003, 0.5
+"""The search for a loop precedes that of the waits with this work, which rises with the number of waits."""
+LATER_LOOP_WORK, LATER_LOOP_SHARE = 0.2, 0.3
+"""Unless all waits end, it then goes on with this work. If they were too many, it gets this share of theirs too."""
+LATE_HEAL_SHARE = 1 / 3
+"""The share of the usual work for the waits in which a partition may heal at any time."""
+EXAMPLE_STEPS = 24
+"""The length of the example that follows a lock-out, if no search of a region has finished."""
 
 
 def examine(
@@ -84,9 +100,9 @@ def examine(
         examined = None
         with suppress(OutOfWorkError, MemoryError, ModelError):  # the model need not work beyond the boundary
             examined = search.time_limit.try_call(examination.run)
-        examined = examination.stall_without_run if examined is None else examined
+        examined = examination.known_stall if examined is None else examined
         results.append(unexamined if examined is None else examined)
-        work += examination.beyond.work + examination.region.work
+        work += examination.work
         if results[-1].waits is Waits.GROWING:
             break
     return weakest(results), work
@@ -108,35 +124,40 @@ class _Examination:
         self._graph, self._starts = cast(StoredGraph, search), search.statistics.starts
         self._is_temporal = verdict.property.kind is PropertyKind.TEMPORAL
         self._max_work = max_work
-        self.beyond = Beyond(system, obligation, self._may_repair, min(max_work, MAX_SEARCH_WORK))
-        self.stall_without_run: Verdict | None = None
-        """A stall that was found. It stands if a limit is reached while its run is built."""
-        self.region: Region = ReferenceRegion(system, region_work)
-        if self._is_temporal and isinstance(system, System | Shared):
-            self.region = TableRegion(system, region_work, search.time_limit)
+        self._region_work = region_work
+        self._time_limit = search.time_limit
+        may_repair = partial(may_rely_on, prop=verdict.property, system=system)
+        self._beyond = Beyond(system, obligation, may_repair, min(max_work, MAX_SEARCH_WORK))
+        self._semantics = WaitSemantics(system, verdict.property, obligation)
+        self._waits_work = 0.0
+        self._paths: dict[int, Path | None] = {}
+        self.known_stall: Verdict | None = None
+        """A stall that was found, possibly without its run. It stands if a limit ends the examination."""
 
-    def _may_repair(self, action: Any) -> bool:
-        if self._is_temporal:
-            return fairness_classes(self._system)(action).strength is not Strength.NONE
-        return self._verdict.property.repairs
+    @property
+    def work(self) -> float:
+        return self._beyond.work + self._semantics.work + self._waits_work
+
+    @cached_property
+    def _pending(self) -> PendingStates:
+        return PendingStates(self._graph, self._starts, self._obligation, is_temporal=self._is_temporal)
 
     def run(self) -> Verdict:
-        pending = PendingStates(self._graph, self._starts, self._obligation, is_temporal=self._is_temporal)
-        if self._obligation.excuses:  # only the search of the waits knows them
-            verdict = self._follow_waits(pending)
+        if self._obligation.excuses:  # the search for lock-outs does not know them
+            verdict = self._judge_fair_runs()
             return evolve(verdict, outcome=self._verdict.outcome) if verdict.is_partial else verdict
         try:
-            if (stall := self._find_lockout(pending)) is not None:
+            if (stall := self._find_lockout(self._pending)) is not None:
                 return stall
         except OutOfWorkError:
-            if not self._is_temporal or (verdict := self._follow_waits(pending)).is_partial:
+            if not self._is_temporal or (verdict := self._judge_fair_runs()).is_partial:
                 raise
             return verdict
-        if not self._is_temporal:
-            return Verdict(self._verdict.property, Outcome.HOLDS)
-        verdict = self._follow_waits(pending)
-        stall = None if verdict.waits in (Waits.ENDED, Waits.GROWING) else self._sample_fair_runs(pending)
-        return verdict if stall is None else stall
+        return (
+            self._judge_fair_runs() if self._is_temporal else Verdict(self._verdict.property, Outcome.HOLDS)
+        )
+
+    # Whether the goal can be reached.
 
     def _find_lockout(self, pending: PendingStates) -> Verdict | None:
         # For a temporal promise the graph does not say which repairs are fair. ``Beyond`` takes those that are.
@@ -154,21 +175,111 @@ class _Examination:
 
     def _first_lockout(self, stuck: StuckStates, numbers: Sequence[int]) -> tuple[int, Lockout] | None:
         for number in filter(stuck.is_open, numbers):
-            if self.beyond.work > self._max_work:
+            if self._beyond.work > self._max_work:
                 raise OutOfWorkError
-            if (lockout := self.beyond.find_lockout(self._graph.world(number))) is not None:
+            if (lockout := self._beyond.find_lockout(self._graph.world(number))) is not None:
                 return number, lockout
             stuck.resolve(number)
         return None
 
-    def _follow_waits(self, pending: PendingStates) -> Verdict:
-        prop, exits = self._verdict.property, pending.outside()
+    # Whether a fair run can avoid it.
+
+    def _judge_fair_runs(self) -> Verdict:
+        exits = self._pending.outside()
         if not exits:
-            return Verdict(prop, Outcome.HOLDS)
-        waits = GoalWaits(self.region, self._obligation)
+            return Verdict(self._verdict.property, Outcome.HOLDS)
+        starts = self._diverse(exits)
+        loops = LoopSearch(self._semantics, self._runs_to(starts))
+        loop = loops.find(min(FIRST_LOOP_WORK + LOOP_WORK_PER_EXIT * len(exits), MAX_FIRST_LOOP_WORK))
+        if loop is not None:
+            self.known_stall = self._stalled_in(loop)
+            if self._is_conclusive(loop):
+                return self.known_stall
+
+        partitioned = [number for number in starts if self._must_heal(self._graph.world(number))]
+        verdict = self._follow_waits(exits, is_brief=bool(partitioned))
+        if partitioned and verdict.is_partial:
+            verdict = self._follow_waits(exits, heals_first=True)
+        if verdict.waits in (Waits.ENDED, Waits.GROWING):
+            return verdict
+
+        further_work = LATER_LOOP_SHARE * self._waits_work if verdict.is_partial else 0.0
+        loop = loop or loops.find(LATER_LOOP_WORK + further_work)
+        # The search of the waits knows all late timeouts, so its pass refutes a loop that may have refused one.
+        if loop is not None and (loop.knows_timeouts or verdict.is_partial):
+            return self._stalled_in(loop)
+        self.known_stall = None
+        return self._delay_heals(partitioned, verdict)
+
+    def _is_conclusive(self, found: RepeatedLoop) -> bool:
+        """Return whether a run has stopped, or has gone further than a search of the waits could refute."""
+        if not found.loop:
+            return True
+        doubling = Doubling(self._system, [found.last_state])
+        if own_boundary(self._system) is not None:  # its limits are known only from a state just outside
+            doubling.widen([self._graph.world(self._pending.outside()[0])])
+        return found.knows_timeouts and doubling.is_beyond_last(found.last_state)
+
+    def _must_heal(self, state: Any) -> bool:
+        is_cut = isinstance(state, World) and (state.is_partitioned or bool(state.cut_links))
+        return is_cut and any(is_heal(step.action) for step in self._semantics.repairs(state))
+
+    def _delay_heals(self, partitioned: Sequence[int], verdict: Verdict) -> Verdict:
+        """Return the verdict of the waits, unless a long partition speaks against it."""
         try:
-            self.region.spend_ahead(WORK_PER_CALL * len(exits))
-            found = waits.follow([self._graph.world(number) for number in exits])
+            found = LongPartitions(self._semantics).find_stall(self._runs_to(partitioned))
+        except OutOfWorkError:
+            why = "a run with a long partition was too slow to follow"
+            return Verdict(verdict.property, Outcome.HOLDS, why=why, rests_on_boundary=True)
+        return verdict if found is None else self._stalled_in(found)
+
+    def _diverse(self, numbers: Sequence[int]) -> list[int]:
+        """Choose some states, so that they have had different faults."""
+        by_faults: defaultdict[Hashable, list[int]] = defaultdict(list)
+        for number in numbers[:: 1 + len(numbers) // MAX_DECODED_STATES]:
+            state = self._graph.world(number)
+            faults = (
+                (state.left, state.up, state.cut_off, state.cut_links) if isinstance(state, World) else None
+            )
+            by_faults[faults].append(number)
+        in_turns = chain.from_iterable(zip_longest(*by_faults.values()))
+        return list(islice((number for number in in_turns if number is not None), MAX_STARTS))
+
+    def _runs_to(self, numbers: Sequence[int]) -> Iterator[Path]:
+        for number in numbers:
+            if number not in self._paths:
+                self._paths[number] = self._pending.run_to(number, self._system)
+                self._semantics.spend(WORK_PER_STATE * len(self._paths[number] or ()))
+            if (path := self._paths[number]) is not None:
+                yield path
+
+    def _follow_waits(
+        self, exits: Sequence[int], *, is_brief: bool = False, heals_first: bool = False
+    ) -> Verdict:
+        region: Region = ReferenceRegion(self._system, self._region_work)
+        if isinstance(self._system, System | Shared):
+            region = TableRegion(self._system, self._region_work, self._time_limit)
+        waits = GoalWaits(region, self._obligation, heals_first=heals_first)
+        try:
+            verdict = self._judge_waits(region, waits, exits, is_brief=is_brief)
+        finally:
+            self._waits_work += region.work
+        if not heals_first or verdict.waits > Waits.LEVEL:
+            return verdict
+        limit = (
+            f"while {bound_of(self._system)}" if own_boundary(self._system) is None else "within the boundary"
+        )
+        why = "; ".join(filter(None, [verdict.why, f"{HEAL_SCOPE} {limit}"]))
+        return evolve(verdict, why=why, rests_on_boundary=True, waits=Waits.LEVEL)
+
+    def _judge_waits(
+        self, region: Region, waits: GoalWaits, exits: Sequence[int], *, is_brief: bool
+    ) -> Verdict:
+        prop = self._verdict.property
+        try:
+            region.spend_ahead(WORK_PER_CALL * len(exits))
+            states = [self._graph.world(number) for number in exits]
+            found = waits.follow_briefly(states, LATE_HEAL_SHARE) if is_brief else waits.follow(states)
         except OutOfWorkError:
             found = Followed(Waits.UNFOLLOWED)
         except ModelError:
@@ -186,59 +297,48 @@ class _Examination:
                 waits=found.waits,
                 followed_to=found.bound,
             )
-        self.stall_without_run = self._stalled(None, why, Stall())
-        if (path := pending.run_to(exits[found.seed], self._system)) is None:
-            return self.stall_without_run
+        if self.known_stall is not None and found.bound:
+            return self.known_stall  # the loop says more than a wait that gets longer
+        self.known_stall = self._stalled(None, why, Stall())
+        if (path := self._pending.run_to(exits[found.seed], self._system)) is None:
+            return self.known_stall
         # The run may end in another state than the search has stored, because of symmetry or dead messages.
         actions = waits.endless_run(path[-1].state)
-        steps = follow(self.region.system, path[-1].state, actions)[1:]
+        steps = follow(region.system, path[-1].state, actions)[1:]
         return self._stalled_fairly(path, steps, why, _steps_to_show(steps) if found.bound else len(steps))
 
-    def _sample_fair_runs(self, pending: PendingStates) -> Verdict | None:
-        paths: list[Path] = []
+    # The verdicts.
 
-        def starts() -> Iterator[Any]:
-            for number in self._diverse(pending.outside()):
-                if (path := pending.run_to(number, self._system)) is not None:
-                    paths.append(path)
-                    yield path[-1].state
+    def _stalled_in(self, found: RepeatedLoop) -> Verdict:
+        if not found.loop:
+            return self._stalled(found.path, "no progress in a fair run that stops beyond the bound", Stall())
+        why = f"no progress in {found.rounds:,} repetitions of a fair loop"
+        why += self._describe_waiting_timer(visits_of(found.loop))
+        return self._stalled(found.path, why, Stall(loop_steps=len(found.loop)))
 
-        if (found := self.beyond.find_fair_run(starts())) is None:
-            return None
-        position, steps = found
-        why = f"no progress in {len(steps):,} steps of a fair run beyond the bound"
-        return self._stalled_fairly(paths[position], steps, why, _steps_to_show(steps))
+    def _describe_waiting_timer(self, run: Path) -> str:
+        if (timer := timer_that_never_fires(run, self._system)) is None:
+            return ""
+        return f", in which the late timeout {timer.handler} of {timer.node} never fires"
 
     def _stalled_fairly(self, path: Path, steps: Sequence[Transition], why: str, shown: int) -> Verdict:
         """Return the stall of a run that leaves the boundary, with about ``shown`` of the steps after that."""
         # A run that ended while a node is down would look unfair.
         shown += max((number for number, (action, _) in enumerate(steps) if is_repair(action)), default=0)
-        if (timer := timer_that_never_fires(as_path(steps[shown:]), self._system)) is not None:
-            why += f", in which the late timeout {timer.handler} of {timer.node} never fires"
+        why += self._describe_waiting_timer(as_path(steps[shown:]))
         # A goal that must last may be true for a while. The run ends where it is false.
         run = (*path, *as_path(steps))
         lengths = [length for length, visit in enumerate(run, 1) if not self._obligation.is_met(visit.state)]
         length = next((one for one in lengths if one >= len(path) + shown), max(lengths, default=0))
         return self._stalled(run[:length] or None, why, Stall())
 
-    def _diverse(self, numbers: Sequence[int]) -> list[int]:
-        """Choose some states, so that they have had different faults."""
-        by_faults: defaultdict[Hashable, list[int]] = defaultdict(list)
-        for number in numbers[:: 1 + len(numbers) // MAX_DECODED_STATES]:
-            state = self._graph.world(number)
-            faults = (
-                (state.left, state.up, state.cut_off, state.cut_links) if isinstance(state, World) else None
-            )
-            by_faults[faults].append(number)
-        in_turns = chain.from_iterable(zip_longest(*by_faults.values()))
-        return list(islice((number for number in in_turns if number is not None), MAX_FAIR_STARTS))
-
     def _locked_out(self, path: Path | None, lockout: Lockout) -> Verdict:
         prop = self._verdict.property
         if self._is_temporal and path is not None:  # the example that follows this run has no repairs
-            path = (*path, *as_path(self.beyond.repairs_from(path[-1].state, lockout)))
+            path = (*path, *as_path(self._beyond.repairs_from(path[-1].state, lockout)))
         if lockout.region is None:
             why = "no progress in long random runs from here"
+            path = path and (*path, *self._example_from(path[-1].state))
         elif lockout.region:
             parts = enumerated([name for name, _ in lockout.region.limits])
             why = f"no progress in the next {lockout.rises} increases of {parts}"
@@ -247,6 +347,13 @@ class _Examination:
         else:  # the trap is complete, and only the bound had cut it off
             return Verdict(prop, Outcome.VIOLATED, path, prop.judge(path[-1].state), is_shortest=False)
         return self._stalled(path, why, Stall(lockout.region))
+
+    def _example_from(self, state: Any) -> Path:
+        """Return some steps that show what the nodes do in a lock-out, which may begin in the initial state."""
+        steps = []
+        with suppress(ModelError):
+            steps = list(islice(fair_steps(self._semantics, state, avoids_goal=False), EXAMPLE_STEPS))
+        return visits_of(takewhile(lambda step: not self._semantics.is_goal(step.after), steps))
 
     def _stalled(self, path: Path | None, why: str, stall: Stall) -> Verdict:
         stall = evolve(stall, obligation=self._position, found_within=bound_of(self._system))

@@ -3,6 +3,9 @@
 Each search takes all steps other than faults after which the goal is still owed. If no run leaves its bound, and none
 loops or stops, every wait ends. Otherwise the longest wait from each first state is compared under two successive
 bounds, in ``rounds.py``. Equal lengths are no proof: a livelock with very long rounds may not show yet.
+
+With ``heals_first``, a state in which a fair heal is enabled has no other step. Retries then cannot pile up behind a
+partition, but the result covers only the partitions that heal within the original bound.
 """
 
 from __future__ import annotations
@@ -32,6 +35,7 @@ from everyway.support.components import components_of
 from everyway.support.errors import ModelError
 
 from .rounds import Rounds, Wait
+from .waiting_runs import is_heal
 
 LEVEL_WORK = 0.6
 """If the waits did not get longer, further doublings get this much work."""
@@ -49,9 +53,16 @@ class WaitSearch:
     """
 
     def __init__(
-        self, region: Region, escapes: Sequence[Property], seeds: Numbers, *, must_last: bool
+        self,
+        region: Region,
+        escapes: Sequence[Property],
+        seeds: Numbers,
+        *,
+        must_last: bool,
+        heals_first: bool = False,
     ) -> None:
         self._region, self._must_last = region, must_last
+        self._heals_first = heals_first
         self._goal, self._escapes = escapes[0], escapes
         self.seeds = self._reached = seeds
         self._inside = np.zeros(0, np.int64)
@@ -81,13 +92,21 @@ class WaitSearch:
     def _expand_all(self) -> Numbers:
         region, frontier, blocks = self._region, self._reached, []
         while len(frontier):
-            blocks.append(region.steps(frontier))
+            steps = region.steps(frontier)
+            blocks.append(self._without_delayed_heals(steps) if self._heals_first else steps)
             frontier = np.unique(blocks[-1][:, 1])
             frontier = frontier[~mask_of(self._reached, len(region))[frontier]]
             if not self._must_last:
                 frontier = frontier[~region.holds(self._goal, frontier)]
             self._reached = np.concatenate([self._reached, frontier])
         return np.concatenate(blocks)
+
+    def _without_delayed_heals(self, steps: Numbers) -> Numbers:
+        sources, _, labels = steps.T
+        heals = [label for label in np.unique(labels).tolist() if is_heal(self._region.actions[label])]
+        is_healing = np.isin(labels, heals)
+        kept: Numbers = steps[is_healing | ~np.isin(sources, sources[is_healing])]
+        return kept
 
     def _audit(self) -> None:
         """Raise ``WaitAuditError`` if the reference semantics prolongs a wait by a step that the search lacks."""
@@ -96,7 +115,10 @@ class WaitSearch:
         for number, state in zip(sample.tolist(), region.states(sample), strict=True):
             targets = self._graph.targets[self._graph.begins[number] : self._graph.begins[number + 1]]
             known = {state, *region.states(targets[is_reached[targets]])}
-            for action, after in likely_steps(region.system, state):
+            steps = list(likely_steps(region.system, state))
+            if self._heals_first:
+                steps = [(action, after) for action, after in steps if is_heal(action)] or steps
+            for action, after in steps:
                 is_owed = self._must_last or self._goal.judge(after) is not None
                 if is_owed and not is_fault(action) and after not in known:
                     raise WaitAuditError(
@@ -182,7 +204,8 @@ def _has_just_levelled(results: Sequence[Followed]) -> bool:
 class GoalWaits:
     """Judges the waits for one goal. The methods raise ``ModelError`` if the model fails beyond its boundary."""
 
-    def __init__(self, region: Region, obligation: Obligation) -> None:
+    def __init__(self, region: Region, obligation: Obligation, *, heals_first: bool = False) -> None:
+        self._heals_first = heals_first
         self._region, self._must_last = region, obligation.must_last
         self._system, self._max_work = region.system, region.max_work
         self._escapes = [
@@ -193,7 +216,13 @@ class GoalWaits:
         """The bound of the widest complete search."""
 
     def _search_from(self, seeds: Numbers) -> WaitSearch:
-        return WaitSearch(self._region, self._escapes, np.unique(seeds), must_last=self._must_last)
+        return WaitSearch(
+            self._region,
+            self._escapes,
+            np.unique(seeds),
+            must_last=self._must_last,
+            heals_first=self._heals_first,
+        )
 
     def follow(self, exits: Sequence[Any]) -> Followed:
         """Return what becomes of the waits in some states just outside the boundary."""
@@ -205,6 +234,11 @@ class GoalWaits:
         longest = [exits[result.seed]]
         narrow = self._follow(longest, Doubling(self._system, longest, keeps_messages=True))
         return narrow._replace(seed=result.seed) if narrow.waits is Waits.GROWING else result
+
+    def follow_briefly(self, exits: Sequence[Any], share: float) -> Followed:
+        """Like ``follow``, with a share of the work. A stall is still confirmed with all of it."""
+        self._region.max_work *= share
+        return self._follow(exits, Doubling(self._system, exits))
 
     def _follow(self, exits: Sequence[Any], doubling: Doubling) -> Followed:
         region, max_work = self._region, self._region.max_work

@@ -35,6 +35,7 @@ from everyway.explorer import Check, Waits
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
 from everyway.explorer.safeguards.regions.tables import TableRegion
 from everyway.explorer.safeguards.stalls.beyond import Beyond
+from everyway.explorer.safeguards.stalls.loops import LoopSearch
 from everyway.reports.check_json import as_json
 from everyway.reports.frontier_verdict import describe_outcome
 
@@ -42,7 +43,7 @@ from everyway.reports.frontier_verdict import describe_outcome
 @pytest.fixture(autouse=True)
 def without_random_runs(monkeypatch):
     """The search alone must give these answers."""
-    monkeypatch.setattr(Beyond, "find_fair_run", lambda *_: None)
+    monkeypatch.setattr(LoopSearch, "find", lambda *_: None)
     monkeypatch.setattr(Beyond, "find_lockout", lambda *_: None)
 
 
@@ -262,6 +263,9 @@ class Retries(Protocol):
 
 def test_a_round_that_the_first_bound_has_cut_short_is_not_counted_twice(monkeypatch):
     monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.2)
+    monkeypatch.setattr(
+        "everyway.explorer.safeguards.stalls.examination._Examination._must_heal", lambda *_: False
+    )
     finishes = eventually(lambda world: world["client"].is_done)
     assert waits_of(Retries(), finishes, cuts=1, bound={"client.number": 1}) is Waits.UNFOLLOWED
 

@@ -27,10 +27,11 @@ from everyway.explorer import Check, Waits, explore
 from everyway.explorer.liveness.boundary import NOT_FOLLOWED
 from everyway.explorer.safeguards.stalls import beyond
 from everyway.explorer.safeguards.stalls.examination import examine
+from everyway.explorer.safeguards.stalls.loops import LoopSearch
 from everyway.language.semantics.livelocks import LookaheadLimitError
 
 LEVEL = (Outcome.HOLDS, "waits did not get longer when the bound was doubled to n ≤ 64")
-STALLED = (Outcome.UNKNOWN, "no progress in a fair run that gets longer with the bound, up to n ≤ 64")
+STALLED = (Outcome.UNKNOWN, "no progress in 1,000 repetitions of a fair loop")
 
 
 class Counter(Shared):
@@ -231,7 +232,10 @@ def test_a_run_that_refuses_an_exempt_step_is_a_stall():
     class Exempt(MustFinish):
         fairness = Fairness(exempt="finish")
 
-    assert decide(Exempt(), eventually(is_done)) == STALLED
+    assert decide(Exempt(), eventually(is_done)) == (
+        Outcome.UNKNOWN,
+        "no progress in 2,000 repetitions of a fair loop",
+    )
 
 
 def test_a_goal_that_recurs_is_progress_unless_it_must_last():
@@ -248,9 +252,9 @@ def test_a_goal_that_lasts_beyond_the_bound_counts():
 
 def test_fair_runs_begin_only_in_the_states_outside_the_bound(monkeypatch):
     starts = []
-    monkeypatch.setattr(beyond.Beyond, "find_fair_run", lambda _, states: starts.extend(states))
+    monkeypatch.setattr(LoopSearch, "_propose", lambda _, path, work: starts.append(path[-1].state))
     decide(MustFinish(), eventually(is_done))
-    assert [(now.n, now.is_done) for now in starts] == [(3, False)]
+    assert {(now.n, now.is_done) for now in starts} == {(3, False)}
 
 
 class Lottery(Shared):
@@ -278,8 +282,7 @@ class Lottery(Shared):
 
 def test_fair_runs_try_each_start_before_they_repeat_one(monkeypatch):
     monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0)
-    outcome, why = decide(Lottery(), eventually(is_done))
-    assert (outcome, why.endswith("steps of a fair run beyond the bound")) == (Outcome.UNKNOWN, True)
+    assert decide(Lottery(), eventually(is_done)) == STALLED
 
 
 class Write(Message):

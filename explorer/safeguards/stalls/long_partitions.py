@@ -1,0 +1,157 @@
+"""Holds a partition or a cut for thousands of steps, heals it, and looks for a stall after that.
+
+This finds a client that gives up after more retries than any searched bound allows.
+
+Retries pile up behind the partition, so the work of such a run is quadratic in its length. A *trial run* therefore
+discards all but the latest of them. It only chooses how long the real run holds the partition, and is never reported.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator
+from contextlib import suppress
+from itertools import islice
+from typing import cast
+
+from everyway.explorer.growth.weighted_runs import WORK_PER_STATE
+from everyway.explorer.safeguards.regions.region import OutOfWorkError
+from everyway.explorer.verdict import Path, Visit
+from everyway.language.message import Envelope
+from everyway.language.semantics.queries import query
+from everyway.language.semantics.runs import route_of
+from everyway.language.semantics.updates import with_link
+from everyway.language.system import System
+from everyway.language.world import World
+from everyway.support.errors import ModelError
+
+from .loops import LoopSearch, RepeatedLoop
+from .waiting_runs import WORK_PER_ELEMENT, EnabledStep, WaitingRun, WaitSemantics, is_heal, visits_of
+
+HELD_STEPS = (32, 64, 128, 256, 512, 1_024, 2_048)
+"""The partition heals after each of these numbers of steps. The first needs no trial run."""
+COMPARED_STEPS = 12
+"""Partitions count as one if they go on alike in the second half of this many steps."""
+KEPT_MESSAGES = 2
+"""A trial run keeps this many messages of each class on a link. A mailbox with no more has no backlog."""
+MAX_DELIVERIES_PER_MESSAGE = 10
+"""Limits the deliveries of a backlog and of its answers, which may never end."""
+TRIAL_WORK, REAL_RUN_WORK = 2.0, 15.0
+"""The limits for all trial runs together, and for a real run whose trial has stalled."""
+RUNS_AFTER_HEAL, WORK_AFTER_HEAL = 3, 0.1
+"""The limits of the search for a loop after each heal."""
+
+
+class LongPartitions:
+    """Continues runs that end with a goal owed and a fair heal enabled."""
+
+    def __init__(self, semantics: WaitSemantics) -> None:
+        self._semantics = semantics
+        self._system = cast(System, semantics.system)
+
+    def find_stall(self, starts: Iterable[Path]) -> RepeatedLoop | None:
+        """Return a run without progress, or None. Raises ``OutOfWorkError`` if a suspected one is too long to check."""
+        searches = [self._heal_later_and_later(start) for start in self._distinct(starts)]
+        max_work = self._semantics.work + TRIAL_WORK
+        for _ in HELD_STEPS:
+            for search in searches:
+                if self._semantics.work > max_work:
+                    return None
+                if (found := next(search, None)) is not None:
+                    return found
+        return None
+
+    def _distinct(self, starts: Iterable[Path]) -> list[Path]:
+        """Return one start for each set of steps and messages that a partition makes the nodes repeat."""
+        by_activity: dict[Hashable, Path] = {}
+        for start in starts:
+            run = WaitingRun(self._semantics, start[-1].state)
+            with suppress(ModelError):
+                steps = list(islice(self._hold(run), COMPARED_STEPS // 2, COMPARED_STEPS))
+                activity = frozenset((step.label, *map(route_of, step.action.sent)) for step in steps)
+                by_activity.setdefault(activity, start)
+        return list(by_activity.values())
+
+    def _heal_later_and_later(self, start: Path) -> Iterator[RepeatedLoop | None]:
+        """Yield the result for each of ``HELD_STEPS``, until the partition can be held no longer."""
+        trial = WaitingRun(self._semantics, start[-1].state)
+        trial_steps = self._hold_without_backlog(trial)
+        with suppress(ModelError):  # the model need not work beyond its boundary
+            for length in HELD_STEPS:
+                steps = list(islice(trial_steps, length - trial.length))
+                is_first = length == HELD_STEPS[0]
+                if is_first or self._stall_after_heal((*start, *visits_of(steps[-1:]))) is not None:
+                    real_steps = islice(self._hold(WaitingRun(self._semantics, start[-1].state)), length)
+                    yield self._stall_after_heal((*start, *visits_of(real_steps)))
+                else:
+                    yield None
+                if trial.length < length:
+                    return
+
+    def _hold(self, run: WaitingRun) -> Iterator[EnabledStep]:
+        """Take and yield steps that are fair to everything but heals, until there is none."""
+        max_work = self._semantics.work + REAL_RUN_WORK
+        while options := [step for step in run.options() if not is_heal(step.action)]:
+            if self._semantics.work > max_work:
+                raise OutOfWorkError
+            step = run.most_delayed(options)
+            run.take(step)
+            yield step
+
+    def _hold_without_backlog(self, run: WaitingRun) -> Iterator[EnabledStep]:
+        first_seen: dict[Envelope, int] = {}
+        for step in self._hold(run):
+            if run.length % COMPARED_STEPS == 0:
+                first_seen = {one: first_seen.get(one, run.length) for one in run.state.in_flight()}
+                oldest_first = sorted(run.state.in_flight(), key=first_seen.__getitem__)
+                run.state = self._without_backlog(run.state, oldest_first)
+            yield step
+
+    def _without_backlog(self, world: World, oldest_first: Iterable[Envelope]) -> World:
+        blocked: defaultdict[Hashable, list[Envelope]] = defaultdict(list)
+        for envelope in oldest_first:
+            if not world.can_reach(envelope.sender, envelope.to):
+                blocked[route_of(envelope)].append(envelope)
+        for envelopes in blocked.values():
+            for envelope in envelopes[:-KEPT_MESSAGES]:
+                link = self._system.link(world, *envelope.ends)
+                rest = link.take(envelope) if envelope.call is None else link.lost(envelope)[0]
+                world = with_link(self._system, world, *envelope.ends, rest)
+        return world
+
+    def _stall_after_heal(self, held: Path) -> RepeatedLoop | None:
+        path = list(held)
+        max_work = self._semantics.work + REAL_RUN_WORK
+        for visit in self._recover(cast(World, held[-1].state)):
+            if not self._semantics.keeps_waiting(visit.state):
+                return None
+            if self._semantics.work > max_work:
+                raise OutOfWorkError
+            path.append(visit)
+        return LoopSearch(self._semantics, [tuple(path)]).find(WORK_AFTER_HEAL, RUNS_AFTER_HEAL)
+
+    def _recover(self, world: World) -> Iterator[Visit]:
+        """Yield the fair repairs, and then the deliveries of the backlog."""
+        while repairs := self._semantics.repairs(world):
+            world = repairs[0].after
+            yield Visit(repairs[0].action, world)
+        for _ in range(MAX_DELIVERIES_PER_MESSAGE * sum(mailbox.count for mailbox in world.mailboxes)):
+            if (visit := next(self._deliveries_of_backlog(world), None)) is None:
+                return
+            world = cast(World, visit.state)
+            yield visit
+
+    def _deliveries_of_backlog(self, world: World) -> Iterator[Visit]:
+        """Yield deliveries one by one, because all steps of a state with a backlog would take too long."""
+        system = self._system
+        for mailbox in world.mailboxes:
+            if mailbox.count <= KEPT_MESSAGES:
+                continue
+            for envelope in mailbox.deliverable():
+                if not (world.is_up(envelope.to) and world.can_reach(envelope.sender, envelope.to)):
+                    continue
+                self._semantics.spend(WORK_PER_STATE + WORK_PER_ELEMENT * mailbox.count)
+                for outcome in query(world, system.behaviour.on_delivery, world[envelope.to], envelope):
+                    for action, after in system.taken(world, outcome):
+                        if after != world and not action.is_fault:
+                            yield Visit(action, after)
