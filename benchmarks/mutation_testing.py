@@ -30,99 +30,11 @@ from cosmic_ray.operators.operator import Operator
 from cosmic_ray.plugins import get_operator, operator_names
 from cosmic_ray.testing import run_tests
 from cosmic_ray.work_item import TestOutcome
+from mutation_areas import AREAS, CHECKOUT, area_of_each_file
 from parso.tree import NodeOrLeaf
 
-CHECKOUT = Path(__file__).resolve().parent.parent
 TIMEOUT_FACTOR = 5
 """A mutant counts as killed if its tests take this many times as long as they do without it."""
-
-
-class Area(NamedTuple):
-    """Glob patterns for some source files, and their tests. The quickest and most specific tests come first."""
-
-    sources: list[str]
-    tests: list[str]
-
-
-AREAS = {
-    "invariants": Area(
-        ["invariants/*.py"],
-        [
-            "tests/invariants/test_modules.py",
-            "tests/invariants/test_quantified.py",
-            "tests/invariants/test_connection_rules.py",
-            "tests/invariants/test_needs.py",
-        ],
-    ),
-    "copies": Area(
-        ["explorer/safeguards/copies/*.py"],
-        ["tests/explorer/safeguards/copies", "tests/api/test_more_copies.py"],
-    ),
-    "faults": Area(
-        ["language/semantics/fault_steps.py"],
-        [
-            "tests/language/test_fault_rules.py",
-            "tests/language/test_faults.py",
-            "tests/language/test_cuts.py",
-            "tests/language/test_wipes.py",
-        ],
-    ),
-    "timeouts": Area(
-        ["language/semantics/timeout_steps.py", "language/semantics/due_timeouts.py"],
-        [
-            "tests/language/test_timeout_rules.py",
-            "tests/language/test_system_timeouts.py",
-            "tests/language/test_large_livelocks.py",
-            "tests/code/test_schedules.py::test_timers_keep_their_lengths_across_nodes",
-            "tests/language/test_due_timeouts.py",
-        ],
-    ),
-    "conclusion": Area(
-        ["explorer/conclusion/*.py"],
-        [
-            "tests/explorer/conclusion/test_doubts.py",
-            "tests/explorer/conclusion/test_repetition_rules.py",
-            "tests/explorer/conclusion/test_conclusion_rules.py",
-            "tests/api/test_more_copies.py",
-        ],
-    ),
-    "inference": Area(
-        [
-            "everyway/automatic/frontier/space/inference.py",
-            "everyway/automatic/frontier/space/budgets.py",
-            "everyway/automatic/frontier/space/configurations.py",
-        ],
-        [
-            "tests/automatic/frontier/test_budget_rules.py",
-            "tests/automatic/frontier/test_configuration_rules.py",
-            "tests/automatic/frontier/test_evidence_rules.py",
-        ],
-    ),
-    "knowledge": Area(
-        ["everyway/automatic/frontier/knowledge/*.py"],
-        [
-            "tests/automatic/frontier/test_evidence_rules.py",
-            "tests/automatic/frontier/test_moved_violations.py",
-            "tests/automatic/frontier/test_coverage.py::test_a_search_without_a_bug_reports_its_extent",
-        ],
-    ),
-    "liveness": Area(["explorer/liveness/*.py"], ["tests/explorer/liveness"]),
-    "bounds": Area(
-        [
-            "language/semantics/bound.py",
-            "explorer/liveness/pending.py",
-            "explorer/safeguards/stalls/*.py",
-            "explorer/safeguards/regions/*.py",
-            "explorer/conclusion/early_timeouts.py",
-            "everyway/automatic/frontier/knowledge/bounding.py",
-        ],
-        [
-            "tests/explorer/liveness/test_pending.py",
-            "tests/explorer/safeguards/stalls",
-            "tests/automatic/frontier/test_bounding.py",
-        ],
-    ),
-}
 
 
 class Mutant(NamedTuple):
@@ -174,16 +86,6 @@ def mutants_by_place(area: str, path: Path) -> Iterator[list[Mutant]]:
                 (line, _), _ = span
                 places[span].append(Mutant(area, path, line, operator, occurrence))
     yield from places.values()
-
-
-def area_of_each_file() -> dict[Path, str]:
-    """Return the area of each source file. If several match it, the last one has it."""
-    return {
-        path: name
-        for name, area in AREAS.items()
-        for pattern in area.sources
-        for path in sorted(Path().glob(pattern))
-    }
 
 
 def draw_sample(areas: Sequence[str], count: int, seed: int) -> list[Mutant]:

@@ -1,0 +1,164 @@
+"""The source files that can grant or withhold a pass, in areas, each with the tests that must notice its mutants.
+
+``mutation_testing.py`` runs them. ``tests/test_mutation_areas.py`` fails if a file is in no area and is not exempt.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import NamedTuple
+
+CHECKOUT = Path(__file__).resolve().parent.parent
+
+
+class Area(NamedTuple):
+    """Glob patterns for some source files, and their tests. The quickest and most specific tests come first."""
+
+    sources: list[str]
+    tests: list[str]
+
+
+AREAS = {
+    # Whole packages.
+    "language": Area(["language/**/*.py"], ["tests/language"]),
+    "promises": Area(
+        ["invariants/machinery/**/*.py", "invariants/consistency/**/*.py"], ["tests/invariants"]
+    ),
+    "explorer": Area(
+        ["explorer/*.py", "explorer/resolvers/**/*.py"],
+        ["tests/explorer/resolvers", "tests/explorer/engines/reference", "tests/api"],
+    ),
+    "engines": Area(["explorer/engines/**/*.py"], ["tests/explorer/engines", "tests/oracle"]),
+    "portfolio": Area(["explorer/portfolio/**/*.py"], ["tests/explorer/portfolio"]),
+    "control": Area(["explorer/control/**/*.py"], ["tests/explorer/control"]),
+    "growth": Area(["explorer/growth/**/*.py"], ["tests/explorer/growth"]),
+    "mistakes": Area(["explorer/mistakes/**/*.py"], ["tests/explorer/mistakes"]),
+    "probabilities": Area(["explorer/mdp/**/*.py"], ["tests/explorer/mdp"]),
+    "provenance": Area(["explorer/provenance/**/*.py"], ["tests/explorer/provenance", "tests/compat"]),
+    "safeguards": Area(["explorer/safeguards/**/*.py", "explorer/decide.py"], ["tests/explorer/safeguards"]),
+    "automatic": Area(["everyway/automatic/**/*.py"], ["tests/automatic"]),
+    "inspection": Area(["everyway/inspection/**/*.py"], ["tests/inspection"]),
+    "api": Area(["everyway/api/**/*.py"], ["tests/api"]),
+    "assertions": Area(["everyway/testing.py", "everyway/pytest_plugin.py"], ["tests/pytest_plugin"]),
+    "exit-codes": Area(
+        [
+            "everyway/reports/exit_codes.py",
+            "everyway/reports/frontier_verdict.py",
+            "everyway/reports/frontier_json.py",
+            "everyway/cli/single_check.py",
+            "everyway/cli/automatic_search.py",
+        ],
+        ["tests/cli"],
+    ),
+    "proofs": Area(["proofs/**/*.py"], ["tests/proofs"]),
+    "live": Area(
+        ["everyway/live/**/*.py", "everyway/postgres/**/*.py", "everyway/live_plugin.py"], ["tests/live"]
+    ),
+    "code": Area(["everyway/code/**/*.py"], ["tests/code"]),
+    "recorded": Area(["everyway/recorded/**/*.py", "everyway/conforms.py"], ["tests/recorded"]),
+    "claims": Area(["everyway/claims/**/*.py"], ["tests/claims"]),
+    # Rules with more specific tests.
+    "invariants": Area(
+        ["invariants/*.py"],
+        [
+            "tests/invariants/test_modules.py",
+            "tests/invariants/test_quantified.py",
+            "tests/invariants/test_connection_rules.py",
+            "tests/invariants/test_needs.py",
+        ],
+    ),
+    "copies": Area(
+        ["explorer/safeguards/copies/*.py"],
+        ["tests/explorer/safeguards/copies", "tests/api/test_more_copies.py"],
+    ),
+    "faults": Area(
+        ["language/semantics/fault_steps.py"],
+        [
+            "tests/language/test_fault_rules.py",
+            "tests/language/test_faults.py",
+            "tests/language/test_cuts.py",
+            "tests/language/test_wipes.py",
+        ],
+    ),
+    "timeouts": Area(
+        ["language/semantics/timeout_steps.py", "language/semantics/due_timeouts.py"],
+        [
+            "tests/language/test_timeout_rules.py",
+            "tests/language/test_system_timeouts.py",
+            "tests/language/test_large_livelocks.py",
+            "tests/code/test_schedules.py::test_timers_keep_their_lengths_across_nodes",
+            "tests/language/test_due_timeouts.py",
+        ],
+    ),
+    "conclusion": Area(
+        ["explorer/conclusion/*.py"],
+        [
+            "tests/explorer/conclusion/test_doubts.py",
+            "tests/explorer/conclusion/test_repetition_rules.py",
+            "tests/explorer/conclusion/test_conclusion_rules.py",
+            "tests/api/test_more_copies.py",
+        ],
+    ),
+    "inference": Area(
+        [
+            "everyway/automatic/frontier/space/inference.py",
+            "everyway/automatic/frontier/space/budgets.py",
+            "everyway/automatic/frontier/space/configurations.py",
+        ],
+        [
+            "tests/automatic/frontier/test_budget_rules.py",
+            "tests/automatic/frontier/test_configuration_rules.py",
+            "tests/automatic/frontier/test_evidence_rules.py",
+        ],
+    ),
+    "knowledge": Area(
+        ["everyway/automatic/frontier/knowledge/*.py"],
+        [
+            "tests/automatic/frontier/test_evidence_rules.py",
+            "tests/automatic/frontier/test_moved_violations.py",
+            "tests/automatic/frontier/test_coverage.py::test_a_search_without_a_bug_reports_its_extent",
+        ],
+    ),
+    "liveness": Area(["explorer/liveness/*.py"], ["tests/explorer/liveness"]),
+    "bounds": Area(
+        [
+            "language/semantics/bound.py",
+            "explorer/liveness/pending.py",
+            "explorer/safeguards/stalls/*.py",
+            "explorer/safeguards/regions/*.py",
+            "explorer/conclusion/early_timeouts.py",
+            "everyway/automatic/frontier/knowledge/bounding.py",
+        ],
+        [
+            "tests/explorer/liveness/test_pending.py",
+            "tests/explorer/safeguards/stalls",
+            "tests/automatic/frontier/test_bounding.py",
+        ],
+    ),
+}
+EXEMPT = {
+    "counterexamples": "explains and draws violations",
+    "explorer/shrinking": "shortens violations, which are replayed",
+    "everyway/cli": "parses options and prints",
+    "everyway/reports": "formats results",
+    "everyway/executors": "only transports tasks and results",
+    "everyway/support": "knows no verdicts",
+    "everyway/__init__.py": "exports names",
+    "everyway/__main__.py": "starts the command line",
+    "everyway/checking.py": "exports former names",
+    "everyway/deprecated.py": "exports former names",
+    "everyway/json_report.py": "exports former names",
+    "models": "is checked, and checks nothing",
+    "docs": "generates the manual",
+}
+"""The folders and files that decide no pass, apart from the files that an area lists, each with the reason."""
+
+
+def area_of_each_file() -> dict[Path, str]:
+    """Return the area of each source file. If several match it, the last one has it."""
+    return {
+        path.relative_to(CHECKOUT): name
+        for name, area in AREAS.items()
+        for pattern in area.sources
+        for path in sorted(CHECKOUT.glob(pattern))
+    }
