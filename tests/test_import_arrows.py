@@ -65,7 +65,6 @@ MAY_IMPORT = {
 LAZY_BACK_EDGES = {
     ("everyway.api.report", "everyway.reports.run_page"),  # Report.draw and Report._repr_html_
     ("everyway.api.report", "everyway.reports.state_graph"),  # Report.draw_graph
-    ("everyway.counterexamples.trace", "everyway.counterexamples.drawing.svg"),  # Trace._repr_html_
     (
         "everyway.invariants.machinery.property",
         "everyway.invariants.machinery.temporal",
