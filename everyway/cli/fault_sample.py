@@ -19,6 +19,7 @@ from everyway.explorer.control.deadline import overtime
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import EverywayError
 from everyway.reports.wording import KNOWN_LIMIT_MARK
+from everyway.support.shell import wrap_command
 
 from .options import TimeOptions
 from .summary import KNOWN_LIMIT_STYLE, ResultLine, ShownRun
@@ -116,7 +117,9 @@ def reproducing_command(found: Break, words: Sequence[str], bounds: TimeOptions)
     return break_command(found, words, [*options, "--diagram", "run.svg"])
 
 
-def describe_whole_search(subject: Any, report: Report, words: Sequence[str], promises: Sequence[str]) -> str:
+def describe_whole_search(
+    subject: Any, report: Report, words: Sequence[str], promises: Sequence[str], *, ascii_only: bool = False
+) -> str:
     """Return the last line of the report: how to try all faults on the same instance."""
     from everyway.reports.frontier_wording import whole_search_command
 
@@ -125,7 +128,8 @@ def describe_whole_search(subject: Any, report: Report, words: Sequence[str], pr
         declared_timing(subject),
     ):  # the automatic search has no options for these
         return "To check faults under these time bounds, name them: --crashes 1 --losses 1"
-    return f"To try all faults: {whole_search_command(report.check, words, promises)}"
+    command = whole_search_command(report.check, words, promises)
+    return f"To try all faults: {wrap_command(command, math.inf, ascii_only=ascii_only)}"
 
 
 def _result(found: Break, *, has_passed: bool) -> ResultLine:

@@ -1,4 +1,7 @@
-"""The spinner of all commands, and the progress of a search. Both appear on stderr, if that is a terminal."""
+"""A spinner, and the progress of a single search. Both appear on stderr, if that is a terminal.
+
+The spinner has a thread, so a command that forks workers uses ``frontier_progress.py`` instead.
+"""
 
 from __future__ import annotations
 

@@ -227,8 +227,12 @@ def _print_report(
             caveat = ""
             if sample.breaks:
                 reproduction = reproducing_command(sample.breaks[0], model_words, time)
-                commands.append(wrap_command(reproduction, console().width))
-            commands.append(describe_whole_search(subject, found, model_words, request.properties))
+                commands.append(wrap_command(reproduction, console().width, ascii_only=report.ascii))
+            commands.append(
+                describe_whole_search(
+                    subject, found, model_words, request.properties, ascii_only=report.ascii
+                )
+            )
     with printing_report(found, report, model_words, advice=advice, caveat=caveat, sample=sample):
         _save_files(request, found, sample, as_test)
     for line in commands:  # it is not wrapped, so that it can be copied

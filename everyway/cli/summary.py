@@ -17,7 +17,7 @@ from everyway.invariants.machinery.property import PropertyKind
 from everyway.reports.wording import KNOWN_LIMIT_MARK, describe_violation
 from everyway.support.glyphs import for_encoding
 from everyway.support.printable import printable
-from everyway.support.shell import wrap_command
+from everyway.support.shell import CommandLine, wrap_command
 
 from .terminal import say
 
@@ -113,10 +113,15 @@ def print_body(summary: Summary, out: Console) -> None:
         print_command(out, summary.resume_command)
 
 
-def print_command(out: Console, command: str) -> None:
-    """Print a command so that it can be copied into a shell."""
-    text = wrap_command(for_encoding(printable(command), out.encoding), out.width)
-    out.print(text, markup=False, highlight=False, emoji=False, soft_wrap=True)
+def print_command(out: Console, command: str, style: str = "", *, lead: str = "", column: int = 0) -> None:
+    """Print a command so that it can be copied into a shell. The other arguments are as for ``say``."""
+    from rich.text import Text
+
+    command = printable(command)
+    ascii_only = for_encoding(command, out.encoding) != command
+    for line in wrap_command(command, out.width - column, ascii_only=ascii_only).split("\n"):
+        out.print(Text.assemble((lead.ljust(column), "dim"), (line, style)), soft_wrap=True)
+        lead = ""
 
 
 def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
@@ -172,4 +177,7 @@ def print_section(
     """Print lines in a column, with a label before the first."""
     for number, line in enumerate(lines):
         head = "" if number else lead
-        say(console, line, style, lead=head, lead_style="dim", column=column)
+        if isinstance(line, CommandLine):
+            print_command(console, line, style, lead=head, column=column)
+        else:
+            say(console, line, style, lead=head, lead_style="dim", column=column)

@@ -11,11 +11,15 @@ from pathlib import Path
 _PLAIN_ON_WINDOWS = re.compile(r"[\w+=:./\\-]+")
 
 
+class CommandLine(str):
+    """A command among the lines of a report. It must not be wrapped like prose."""
+
+
 def command_line(words: Iterable[str]) -> str:
     """Return a command with its words quoted for the shells of this platform."""
     if sys.platform != "win32":
-        return shlex.join(words)
-    return " ".join(map(_quote_for_windows, words))
+        return CommandLine(shlex.join(words))
+    return CommandLine(" ".join(map(_quote_for_windows, words)))
 
 
 def install_command(*packages: str) -> str:
@@ -27,16 +31,20 @@ def install_command(*packages: str) -> str:
     return command_line(["pip", "install", *packages])
 
 
-def wrap_command(command: str, width: int) -> str:
-    """Break a command before options, with continuation lines. The shells of Windows share no syntax for those."""
-    if sys.platform == "win32" or len(command) <= width:
+def wrap_command(command: str, width: float, *, ascii_only: bool = False) -> str:
+    """Break a command before options, with continuation lines. With ``ascii_only``, escape all other characters.
+
+    The shells of Windows share no syntax for either.
+    """
+    needs_escapes = ascii_only and not command.isascii()
+    if sys.platform == "win32" or (len(command) <= width and not needs_escapes):
         return command
     groups: list[list[str]] = []
     for word in shlex.split(command):
         if word.startswith("-") or not groups:
             groups.append([])
-        groups[-1].append(word)
-    first, *options = map(shlex.join, groups)
+        groups[-1].append(_quote_in_ascii(word) if needs_escapes else shlex.quote(word))
+    first, *options = map(" ".join, groups)
     lines = [first]
     for option in options:
         if len(f"{lines[-1]} {option} \\") <= width:
@@ -44,6 +52,15 @@ def wrap_command(command: str, width: int) -> str:
         else:
             lines.append(f"  {option}")
     return " \\\n".join(lines)
+
+
+def _quote_in_ascii(word: str) -> str:
+    """Let ``printf`` produce the bytes of a word. Not every POSIX shell knows ``$'...'``."""
+    if word.isascii():
+        return shlex.quote(word)
+    encoded = word.encode(errors="surrogateescape")
+    escaped = re.sub(rb"[^\w./:=,]", lambda byte: b"\\%03o" % ord(byte[0]), encoded)
+    return f"\"$(printf '{escaped.decode()}')\""
 
 
 def _quote_for_windows(word: str) -> str:
