@@ -25,6 +25,7 @@ from everyway.language.transition_system import (
     TransitionSystem,
     initial_nodes,
 )
+from everyway.support.early_end import must_end_early
 
 from .goals import BREADTH_FIRST_STATES, InconclusiveError
 
@@ -160,5 +161,5 @@ class Prospects:
 
     def _spend(self, work: int) -> None:
         self._work_left -= work
-        if self._work_left < 0:
+        if self._work_left < 0 or must_end_early():
             raise InconclusiveError("the search for the goal has too many states")

@@ -15,6 +15,7 @@ from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import SearchedSystem, TransitionSystem, initial_nodes
 from everyway.language.world import is_progress
+from everyway.support.early_end import must_end_early
 from everyway.support.errors import ModelError
 
 MAX_RUNS, MAX_RUN_STEPS = 60, 500
@@ -55,6 +56,8 @@ def sample_runs(
     for number in range(MAX_RUNS):
         run = walker.walk(max_steps, FAULT_PROBABILITY if number % 2 else 0, prefers_messages=number % 3 == 0)
         yield run
+        if must_end_early():
+            return
         steps += len(run.schedule)
         if max(steps, walker.transitions) > (MAX_TRANSITIONS_WITH_CODE if has_code else MAX_TRANSITIONS):
             return

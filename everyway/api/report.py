@@ -14,6 +14,8 @@ from everyway.deprecated import OldReportAttributes, accept_old_report_arguments
 from everyway.explorer import Check, Explored, Finding, Growth, Outcome, Statistics, Verdict
 from everyway.explorer.check import NO_FAULT_TRIED, find_property
 from everyway.explorer.conclusion.rules import fails_strict
+from everyway.explorer.control.check_limits import CheckLimits
+from everyway.explorer.control.deadline import ending_early_at
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.mistakes.vacuity import assumptions, notices
 from everyway.invariants.machinery.property import PropertyKind
@@ -137,7 +139,10 @@ class Report(OldReportAttributes):
 
         if not verdict.has_run:
             raise UsageError(f"there is no schedule to show for '{verdict.property.name}'.")
-        return trace_for(self.check, verdict, remark=verdict.why)
+        limits = self.check.limits
+        deadline = math.inf if limits.max_seconds is None else time.monotonic() + self.patience
+        with ending_early_at(CheckLimits(limits.max_memory, deadline)):
+            return trace_for(self.check, verdict, remark=verdict.why)
 
     def unconfirmed_trace(self, verdict: Verdict) -> Trace | None:
         """Return the run against an undecided promise that has stalled, or may need a withheld copy; else None."""
@@ -284,7 +289,8 @@ class Report(OldReportAttributes):
                 seconds /= max(len(runs), 1)  # the counterexamples share what is left
             limits = further_limits(self.check, self.statistics.states, seconds)
             trace = trace or self.trace(verdict)
-            self._explained[name] = explain(self.check, verdict, trace, self.dangers, limits)
+            with CheckLimits(limits.max_memory).applied():
+                self._explained[name] = explain(self.check, verdict, trace, self.dangers, limits)
         return self._explained[name]
 
     def __repr__(self) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from functools import partial
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
@@ -18,6 +19,7 @@ from everyway.explorer.check import (
 )
 from everyway.explorer.conclusion.single_check import search_and_conclude
 from everyway.explorer.control.building import build_within
+from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.deprecated import progress_callback
@@ -142,7 +144,7 @@ def simulate(
     seed = parse_count(seed, "seed")
     engine = WalkEngine(walks, seed, fault_rate)
     first_walks = WalkEngine(min(walks, WALKS_WITH_TWO_COPIES), seed, fault_rate)
-    with interruptible():
+    with interruptible(), CheckLimits.of(check.limits, time.monotonic()).applied():
         check, decision, conclusion = search_and_conclude(
             check, engine, Allowance(on_progress=on_progress), first_walks=first_walks
         )

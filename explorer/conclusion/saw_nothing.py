@@ -7,14 +7,17 @@ own states confirm what promises rely on. Only the remaining probes need a searc
 
 from __future__ import annotations
 
+import math
 import random
 import time
 from collections.abc import Iterable, Iterator
+from functools import partial
 from typing import Any
 
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel, decide
 from everyway.explorer.engine import Explored
@@ -68,7 +71,8 @@ def _is_dismissed(probe: Probe, search: Explored) -> bool:
 def _decide_probes(check: Check, readers: dict[Probe, dict[str, None]]) -> tuple[Finding, ...]:
     probes = list(readers)
     if check.timing is None:  # walks ignore time bounds
-        probes = _unrefuted_by_walks(check.system, probes)
+        unrefuted = try_until(math.inf, partial(_unrefuted_by_walks, check.system, probes))
+        probes = probes if unrefuted is None else unrefuted
     if not probes:
         return ()
     numbered = [evolve(probe.property, name=f"probe {number}") for number, probe in enumerate(probes)]

@@ -9,13 +9,16 @@ from __future__ import annotations
 import math
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import TypeVar
 
 from everyway.support.address_space import address_limit, raising_memory_errors
+from everyway.support.early_end import ending_early_if
 
-from .interrupts import is_cancelled
-from .memory import MEASURE_SECONDS, in_use, is_address_space_used_up
+from .check_limits import CheckLimits, current_limits
+from .interrupts import is_cancelled, is_interrupted
+from .memory import MEASURE_SECONDS, MemoryOverrun, in_use, is_address_space_used_up
 from .watchdog import Interruption, Watchdog
 
 T = TypeVar("T")
@@ -27,6 +30,8 @@ ABORT_AT_MEMORY = 1.1
 """A task is aborted when its process uses this multiple of the memory limit."""
 OUTPUT_CPU_SECONDS = 0.5
 """CPU time guaranteed for replaying and drawing results, so that they are not lost on a busy machine."""
+MAX_OUTPUT_SECONDS = 3.0
+"""The longest wait for that CPU time, which code that sleeps never uses up."""
 
 _deferred: dict[int, tuple[type[Interruption], Watchdog]] = {}
 """For each thread, the abort that was due at an unsafe point, and its watchdog."""
@@ -46,11 +51,12 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
         work: the function to call.
         must_abort: polled from another thread; the work is also aborted if it returns true.
 
-    Raises ``AbortedError`` if the work did not finish in time, and ``MemoryError`` if it has nearly reached a limit
-    such as ``ulimit -v``.
+    Raises ``AbortedError`` if the work did not finish in time, and ``MemoryError`` if it has exceeded the memory limit
+    of the running check, or nearly reached a limit such as ``ulimit -v``.
     """
     is_capped = address_limit() is not None
-    if deadline == math.inf and must_abort is None and not is_capped:
+    max_memory = current_limits().max_memory
+    if deadline == math.inf and must_abort is None and max_memory is None and not is_capped:
         return work()
     raise_deferred()
     if time.monotonic() >= deadline or (must_abort is not None and must_abort()):
@@ -61,11 +67,12 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
 
     thread, aborted_at = threading.get_ident(), -math.inf
     reason: type[Exception] = AbortedError
+    overrun = MemoryOverrun(max_memory)
 
     def poll() -> bool:
         nonlocal aborted_at, reason
         now = time.monotonic()
-        if is_capped and is_address_space_used_up():
+        if (is_capped and is_address_space_used_up()) or overrun.has_occurred():
             reason = MemoryError
         is_due = reason is MemoryError or now >= deadline or (must_abort is not None and must_abort())
         if is_due and now >= aborted_at + REPEAT_SECONDS:
@@ -100,6 +107,34 @@ def overtime(deadline: float) -> Callable[[], bool]:
     return lambda: time.monotonic() >= deadline and time.process_time() >= used_up
 
 
+def last_chance() -> Callable[[], bool]:
+    """Return a function that is true once ``OUTPUT_CPU_SECONDS`` are spent, or ``MAX_OUTPUT_SECONDS`` have passed."""
+    is_spent = overtime(-math.inf)
+    latest = time.monotonic() + MAX_OUTPUT_SECONDS
+    return lambda: is_spent() or time.monotonic() > latest
+
+
+def end_of_check() -> Callable[[], bool]:
+    """Return the condition under which auxiliary work that begins now is aborted.
+
+    That is after an interrupt or the deadline of the running check. Short work still finishes, so that partial results
+    are shrunk and explained.
+    """
+    deadline = current_limits().deadline
+    has_had_its_time = last_chance()
+    return lambda: (is_interrupted() or time.monotonic() >= deadline) and has_had_its_time()
+
+
+@contextmanager
+def ending_early_at(limits: CheckLimits) -> Iterator[None]:
+    """Make ``must_end_early`` true in this block once a limit is reached, or after an interrupt."""
+    with limits.applied():
+        is_over = end_of_check()
+        overrun = MemoryOverrun(current_limits().max_memory)
+        with ending_early_if(lambda: is_over() or overrun.has_occurred()):
+            yield
+
+
 def seconds_left(seconds: float | None, deadline: float) -> float:
     """Return the time for a task that starts now; it may have waited in a queue."""
     return min(math.inf if seconds is None else seconds, deadline - time.monotonic())
@@ -115,9 +150,9 @@ def abort_condition(max_memory: int | None) -> Callable[[], bool]:
 def try_until(
     deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None
 ) -> T | None:
-    """Like ``run_until``, but return None if time or memory ran out."""
+    """Like ``run_until``, but return None if time or memory ran out. ``must_abort`` defaults to ``end_of_check``."""
     try:
-        return run_until(deadline, work, must_abort)
+        return run_until(deadline, work, must_abort or end_of_check())
     except (AbortedError, MemoryError):
         return None
 

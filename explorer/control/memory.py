@@ -17,6 +17,8 @@ from typing import Any
 
 from everyway.support.address_space import address_limit, address_space_left
 
+from .check_limits import current_limits
+
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
 AMPLE_BYTES, AMPLE_SECONDS = 1 << 30, 0.02
@@ -26,6 +28,8 @@ UNCHECKED_ALLOCATION_BYTES = 16 << 20
 it."""
 RESERVE_BYTES = 8 << 20
 """The part of a limit set aside for untracked allocations: the model's own objects, traces and the report."""
+OVERRUN_BYTES = 32 << 20
+"""Work that does not stop by itself is aborted this far above the limit, or above its start if that is higher."""
 ADDRESS_RESERVE_BYTES = 48 << 20
 """The address space that a search leaves under ``ulimit -v``, for its checkpoint, the audit, threads and the report."""
 LAST_ADDRESS_RESERVE_BYTES = 16 << 20
@@ -147,11 +151,14 @@ class MemoryBudget:
     was wanted.
 
     Args:
-        wanted: the limit in bytes. The default is ``DEFAULT_SHARE`` of the available memory.
+        wanted: the limit in bytes. The default is that of the running check, or else ``DEFAULT_SHARE`` of the
+            available memory.
         among: the number of processes that share the available memory.
     """
 
     def __init__(self, wanted: int | None = None, among: int = 1) -> None:
+        if wanted is None:
+            wanted = current_limits().max_memory
         self._wanted, self._among, self._claimed = wanted, among, 0
         self._ample_until = 0.0
         """Until when small allocations need no measurement, by ``time.monotonic()``."""
@@ -183,8 +190,8 @@ class MemoryBudget:
     def raise_if_exceeded(self, *, is_searching: bool) -> None:
         """Raise ``MemoryError`` if even the reserve is used up. Call it before each call of the model.
 
-        One batch of a search may call the model thousands of times, and each result may be large. The work after a
-        search is limited only by the address space.
+        One batch of a search may call the model thousands of times, and each result may be large. After a search,
+        this tests only the address space, and ``MemoryOverrun`` applies the limit.
         """
         if not self._is_due(delay=MEASURE_SECONDS):  # the delay lets ``is_reached`` measure first
             return
@@ -214,6 +221,35 @@ class MemoryBudget:
         """Raise ``MemoryError`` unless the process may allocate ``more`` bytes."""
         if not self.allows(more):
             raise MemoryError
+
+
+class MemoryOverrun:
+    """Tells a watchdog when work that begins now must be aborted for its memory.
+
+    The work may always allocate ``OVERRUN_BYTES``, so that a search which has stopped at its limit is still reported.
+
+    Args:
+        wanted: the limit in bytes, if one was given.
+    """
+
+    def __init__(self, wanted: int | None) -> None:
+        self._ceiling = None if wanted is None else max(wanted, in_use()) + OVERRUN_BYTES
+        self._cpu_started = time.process_time()
+        self._next_measurement = 0.0
+
+    def has_occurred(self) -> bool:
+        """Return whether the process uses too much memory. It may be called often."""
+        now = time.monotonic()
+        if now < self._next_measurement:
+            return False
+        if self._ceiling is None:
+            if time.process_time() < self._cpu_started + UNMEASURED_SECONDS:
+                return False
+            self._ceiling = in_use() + int(DEFAULT_SHARE * available_memory()) + OVERRUN_BYTES
+        if in_use() > self._ceiling:
+            return True
+        self._next_measurement = now + MEASURE_SECONDS
+        return False
 
 
 class DiskFullError(MemoryError):

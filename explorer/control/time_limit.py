@@ -1,4 +1,4 @@
-"""Stops a search at its time limit or after an interrupt, even while the model's code is running.
+"""Stops a search at its time limit, beyond its memory limit or after an interrupt, even inside the model's code.
 
 A search checks the clock itself wherever its data are consistent. But a call into the model may take arbitrarily long.
 So models are called inside ``with time_limit:``. Only within such a block may a watchdog thread interrupt the search,
@@ -17,8 +17,10 @@ from typing import TypeVar
 
 from everyway.support.address_space import raising_memory_errors
 
-from .deadline import overtime, raise_deferred, receive_pending
+from .check_limits import current_limits
+from .deadline import last_chance, raise_deferred, receive_pending
 from .interrupts import is_interrupted, needs_polling, raise_unless_deferred
+from .memory import MemoryOverrun
 from .statistics import Statistics
 from .stop_reason import StopReason
 from .stuck_calls import CallSampler
@@ -32,8 +34,6 @@ GRACE_SECONDS = 0.3
 """Seconds that a search may take to stop by itself after its time is up, before it is interrupted."""
 OVERTIME_SHARE = 0.05
 """Work after a search is aborted once the limit is exceeded by this share, plus twice ``GRACE_SECONDS``."""
-REPLAY_SECONDS = 3.0
-"""If no time is left, a counterexample is still built for ``OUTPUT_CPU_SECONDS`` of CPU time, within these seconds."""
 TICK_SECONDS = 0.1
 """Interval of clock checks and progress callbacks, in seconds."""
 
@@ -81,7 +81,7 @@ class TimeLimit:
         self._deadline = self._cutoff = math.inf
         """The deadline of the current stage, and the final deadline of all work after the search."""
         self.reason = ""
-        """Why the search must stop: "max_seconds" or "interrupt"; empty while it may continue."""
+        """Why the search must stop: "max_seconds", "max_memory" or "interrupt"; empty while it may continue."""
         self.seconds_before = 0.0
         """Seconds spent before the checkpoint that the search was resumed from."""
         self.spent = 0.0
@@ -96,6 +96,9 @@ class TimeLimit:
         """Called before each call of the model; it may raise ``MemoryError``."""
         self.has_lacked_memory = False
         """Whether the latest ``try_call`` was ended by a lack of memory."""
+        self._check_limits = current_limits()
+        self._overrun: MemoryOverrun | None = None
+        """Watches the memory during ``running`` and ``try_call``."""
         self._may_interrupt: Callable[[], bool] = lambda: True
         self._is_over = False
         """Whether the search has been interrupted; no new call into the model may start."""
@@ -111,7 +114,7 @@ class TimeLimit:
         self._started = time.monotonic()
         self._deadline = self._started + self._seconds - self.spent
         self._cutoff = self._deadline + OVERTIME_SHARE * self._seconds + GRACE_SECONDS
-        with self._supervised():
+        with self._watching_memory(), self._supervised():
             yield
         raise_unless_deferred()  # a search catches KeyboardInterrupt
 
@@ -130,8 +133,7 @@ class TimeLimit:
     @contextmanager
     def replaying(self) -> Iterator[None]:
         """Like ``extended``, for building counterexamples: a busy machine must not lose what the search found."""
-        is_spent, latest = overtime(-math.inf), time.monotonic() + REPLAY_SECONDS
-        outer, self._may_interrupt = self._may_interrupt, lambda: is_spent() or time.monotonic() > latest
+        outer, self._may_interrupt = self._may_interrupt, last_chance()
         try:
             with self.extended():
                 yield
@@ -143,19 +145,40 @@ class TimeLimit:
         self.has_lacked_memory = False
         if self.stuck_call:
             return None  # the work may make the same call
+        result = None
+        with self._check_limits.applied(), self._watching_memory():
+            try:
+                with self.extended(), raising_memory_errors(), self:
+                    returned = work()
+                result = returned  # only now, because leaving the block may still abort the work
+            except (SearchAborted, KeyboardInterrupt):
+                raise_unless_deferred()
+            except MemoryError:
+                self.has_lacked_memory = True
+            if self.reason == StopReason.MAX_MEMORY:
+                self.has_lacked_memory = True
+                return None
+        return result
+
+    @contextmanager
+    def _watching_memory(self) -> Iterator[None]:
+        """Let the watchdog abort a block for its memory. Unlike time, that is available again afterwards."""
+        if self._overrun is not None:  # the enclosing block must still see the reason
+            yield
+            return
+        self._overrun = MemoryOverrun(self._check_limits.max_memory)
         try:
-            with self.extended(), raising_memory_errors(), self:
-                return work()
-        except (SearchAborted, KeyboardInterrupt):
-            raise_unless_deferred()
-        except MemoryError:
-            self.has_lacked_memory = True
-        return None
+            yield
+        finally:
+            self._overrun = None
+            if self.reason == StopReason.MAX_MEMORY:
+                self.reason = ""
 
     @contextmanager
     def _supervised(self) -> Iterator[None]:
         self._reported = time.monotonic()
-        if self._deadline == math.inf and self._on_progress is None and not needs_polling():
+        has_limit = self._deadline < math.inf or self._check_limits.max_memory is not None
+        if not has_limit and self._on_progress is None and not needs_polling():
             yield
             return
         raise_deferred()
@@ -233,12 +256,13 @@ class TimeLimit:
         elif self._on_progress is not None:
             self._statistics.seconds = self.seconds_before + now - self._started
             try:
-                self._on_progress(self._statistics, self._frontier)
+                with self._check_limits.applied():  # it may start a probe, even in the watchdog's thread
+                    self._on_progress(self._statistics, self._frontier)
             except KeyboardInterrupt:
                 self.reason = self.reason or StopReason.INTERRUPT
 
     def _supervise(self, watchdog: Watchdog, sampler: CallSampler, thread: int) -> bool:
-        """Interrupt the search if time is up or the callback stops it; return whether to keep supervising."""
+        """Interrupt the search at a limit, or if the callback stops it; return whether to keep supervising."""
         if not self._may_interrupt():
             return True
         now = time.monotonic()
@@ -249,6 +273,9 @@ class TimeLimit:
             self._abort(watchdog)
         elif self._is_over:
             self._abort(watchdog)  # the interruption may have been deferred
+        elif self._busy and self._overrun is not None and self._overrun.has_occurred():
+            self.reason = self.reason or StopReason.MAX_MEMORY
+            self._abort(watchdog)
         elif now > self._reported + GRACE_SECONDS:
             try:
                 self._report(now)

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from everyway.explorer.control.deadline import AbortedError, run_until
+from everyway.explorer.control.deadline import AbortedError, end_of_check, run_until
 from everyway.explorer.engine import Explored
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.fair_runs import premises_of
@@ -78,18 +78,18 @@ class ViolationDistances:
             if verdict.property not in self._found:
                 deadline = time.monotonic() + max(self._seconds_left, 0) + ABORT_AFTER_SECONDS
                 self._found[verdict.property] = run_until(
-                    deadline, partial(self._compute_distances, verdict.property)
+                    deadline, partial(self._compute_distances, verdict.property), end_of_check()
                 )
             found = self._found[verdict.property]
             if found is None:
                 return [UNKNOWN] * len(states)
             numbers = self._numbers_of(states)
-        except AbortedError:  # the search may be inconsistent now
+        except (AbortedError, MemoryError):  # the search may be inconsistent now
             self._search, self._found = None, {}
             return [UNKNOWN] * len(states)
-        except (EverywayError, NotSymmetricError, MemoryError, TimeoutError):
+        except (EverywayError, NotSymmetricError, TimeoutError):
             # The search ended before the model was evaluated on some of these states, and there it raises an error or
-            # breaks its declared symmetry. Or the graph needs too much memory or time.
+            # breaks its declared symmetry. Or the graph needs too much time.
             self._found[verdict.property] = None
             return [UNKNOWN] * len(states)
         return [UNKNOWN if number < 0 else int(found[number]) for number in numbers]
@@ -98,7 +98,7 @@ class ViolationDistances:
         found, deadline = None, time.monotonic() + self._seconds_left
         if self._seconds_left > 0 and prop.kind is not PropertyKind.POSSIBLE:
             try:
-                found = run_until(deadline, partial(self.search.distances, prop, states))
+                found = run_until(deadline, partial(self.search.distances, prop, states), end_of_check())
                 self._seconds_left = deadline - time.monotonic()
             except (AbortedError, MemoryError):
                 self._seconds_left = 0

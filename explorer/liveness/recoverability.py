@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Any, NamedTuple
 
+from everyway.explorer.control.check_limits import current_limits
+from everyway.explorer.control.deadline import ending_early_at
 from everyway.explorer.control.time_limit import SearchAborted, TimeLimit
 from everyway.invariants.machinery.property import Broken, Property
 from everyway.invariants.machinery.traps import MAX_TRAP_STATES, confirm_trap
@@ -54,10 +56,10 @@ def confirmed_violation(
 ) -> Broken | None:
     """Return why a trapped state violates a property; None if the reference semantics shows that it is not trapped.
 
-    If time runs out, the engine's result stands. It is confirmed again when the counterexample is replayed.
+    At a limit, the engine's result stands. It is confirmed again when the counterexample is replayed.
     """
     try:
-        with time_limit:
+        with ending_early_at(current_limits()), time_limit:
             trap = confirm_trap(system, prop, state, max_states)
     except SearchAborted:
         return prop.judge(state)

@@ -15,6 +15,7 @@ from everyway.language.semantics.undeliverable import relevant_state, undelivera
 from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem, TransitionSystem
 from everyway.language.world import World
+from everyway.support.early_end import must_end_early
 
 from .message_reads import messages_read
 from .property import Broken, Property
@@ -42,7 +43,8 @@ def confirm_trap(
 ) -> Trap | None:
     """Return the trap that begins in a state; None if the premise is false there, or the goal can be reached.
 
-    The answer is certain if fewer than ``max_states`` states follow. Otherwise only None is.
+    The answer is certain if fewer than ``max_states`` states follow, and no limit of the check is reached. Otherwise
+    only None is.
     """
     if not isinstance(system, System) or all(state.up):
         return _search_trap(system, prop, state, max_states)
@@ -81,7 +83,7 @@ def _search_trap(
 
     seen, waiting = {state}, deque([state])
     later: deque[Any] = deque(maxlen=MAX_LATER_STATES)
-    while waiting and len(seen) < max_states:
+    while waiting and len(seen) < max_states and not must_end_early():
         for after in successors(waiting.popleft()):
             if (key := key_of(after)) in seen:
                 continue
@@ -105,6 +107,8 @@ def _along_walks(successors: Callable[[Any], list[Any]], starts: list[Any], step
     rng, length = random.Random(0), 0
     choices: list[Any] = []
     for _ in range(steps if starts else 0):
+        if must_end_early():
+            return
         if not choices or length == MAX_WALK_STEPS:
             choices, length = starts, 0
         state = rng.choice(choices)

@@ -13,6 +13,7 @@ from attrs import evolve, field, frozen
 
 from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.explorer.check import Check
+from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.deadline import (
     AbortedError,
     abort_condition,
@@ -185,7 +186,11 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> CheckResult 
 def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure:
     checker, started = None, time.process_time()
     try:
-        with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
+        with (
+            CheckLimits(task.limits.max_memory).applied(),
+            forbid_exit(),
+            recording_inputs(enabled=task.records_inputs) as inputs,
+        ):
             checker = _checker(task)
             if task.attempt is not None:
                 attempt = evolve(task.attempt, work=min(task.attempt.work, task.max_work))
