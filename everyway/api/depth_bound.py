@@ -18,7 +18,6 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.safeguards.copies import has_reached_bound
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import ModelError, System, UsageError
-from everyway.language.boundary import boundary_of
 from everyway.language.finding import Basis
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD
 from everyway.support.naming import counted, enumerated
@@ -171,15 +170,8 @@ def _further_search(check: Check, first: Report) -> Report | None:
 
 def _comes_to_rest(report: Report) -> bool:
     from everyway.explorer.engines.tables.quiescence import comes_to_rest
-    from everyway.explorer.engines.tables.search import TableSearch
 
-    search = report.search
-    if type(search) is not TableSearch or boundary_of(report.system) is not None:  # a boundary ends runs too
-        return False
-    try:
-        return bool(search.time_limit.try_call(lambda: comes_to_rest(search)))
-    except ModelError:  # it lies beyond the depth
-        return False
+    return report.search is not None and comes_to_rest(report.search)
 
 
 def _may_miss_late_timeouts(report: Report) -> bool:

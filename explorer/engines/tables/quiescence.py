@@ -11,6 +11,10 @@ from functools import partial
 
 import numpy as np
 
+from everyway.explorer.engine import Explored
+from everyway.language.boundary import boundary_of
+from everyway.support.errors import ModelError
+
 from .arrays import RowSet, slices
 from .kernel import Numbers, Rows
 from .livelocks import BLOCK_SIZE
@@ -20,8 +24,17 @@ from .steps import Steps
 MAX_RUN_STEPS = 200
 
 
-def comes_to_rest(search: TableSearch) -> bool:
+def comes_to_rest(search: Explored) -> bool:
     """Return whether a run to quiescence was found from each state at the depth limit. False decides nothing."""
+    if type(search) is not TableSearch or boundary_of(search.system) is not None:  # a boundary ends runs too
+        return False
+    try:
+        return bool(search.time_limit.try_call(partial(_all_blocks_rest, search)))
+    except ModelError:  # it lies beyond the depth
+        return False
+
+
+def _all_blocks_rest(search: TableSearch) -> bool:
     expander = search.worker.expander
     has_held_timeouts = any(awaited for awaited, _, _ in search.tables.awaited)
 
