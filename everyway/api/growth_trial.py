@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING
 
 from attrs import frozen
 
-from everyway.explorer import Check, Growth
+from everyway.explorer import Check, Growth, Verdict
 from everyway.explorer.conclusion.bound_trial import BoundTrial, TrialResult, try_bound
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.probe import describe_growth
 from everyway.explorer.resolvers.implicit import reported
+from everyway.invariants.machinery.property import claim_of
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
@@ -41,9 +42,13 @@ class GrowthNote:
     """None if no bound was tried."""
     run: Trace | None = None
     """The violation or the stall that the trial has found."""
+    pending_stall: Verdict | None = None
+    """Set in an earlier note, while the trial still follows this stall."""
 
     def describe(self, *, in_python: bool = False) -> str:
         """Return the text that follows the run, with the option or the keyword that ends the search."""
+        if (stall := self.pending_stall) is not None:
+            return f"{claim_of(stall.property)}: {stall.why}"
         tried = "" if self.result is None else _RESULT_TEXTS[self.result]
         return describe_growth(self.growth, self.system, in_python=in_python, tried=tried)
 
@@ -54,7 +59,7 @@ def log_growth(note: GrowthNote) -> None:
 
     text = note.describe(in_python=True)
     if note.run is not None:
-        text = f"{note.run.headline}\n{plain_diagram(note.run, note.run.headline)}\n{text}"
+        text = f"{note.run.property}:\n{plain_diagram(note.run)}\n{text}"
     # The pytest plugin prints a record with this mark at once.
     logging.getLogger("everyway").warning(text, extra={"may_never_end": True})
 
@@ -88,23 +93,28 @@ class TrialOfGrowth:
         return self._failure
 
     def run(self, growth: Growth, on_note: Callable[[GrowthNote], None] | None) -> None:
-        """Try the bound of a growth, once. If the search goes on, call ``on_note``."""
+        """Try the bound of a growth, once. ``on_note`` is told of a stall, and if the search goes on."""
         if self._failure is not None or growth is self._tried:
             return
         self._tried = growth
         try:
-            note = self._try(growth)
+            note = self._try(growth, on_note)
         except ModelError as error:  # the paused search would take it for an error in its own state
             self._failure = error
             return
         if note is not None and on_note is not None:
             on_note(note)
 
-    def _try(self, growth: Growth) -> GrowthNote | None:
+    def _try(self, growth: Growth, on_note: Callable[[GrowthNote], None] | None) -> GrowthNote | None:
         check = self._check
         if check.bound | growth.bound == check.bound:
             return GrowthNote(growth, check.system)
-        trial = try_bound(check, growth.bound, time.monotonic() - self._began)
+
+        def announce(stall: Verdict) -> None:
+            if on_note is not None:
+                on_note(GrowthNote(growth, check.system, pending_stall=stall))
+
+        trial = try_bound(check, growth.bound, time.monotonic() - self._began, announce)
         report = self._report_of(trial, growth)
         self.has_lasting_stall = trial.result is TrialResult.LASTING_STALL
         if self.has_lasting_stall or trial.result is TrialResult.VIOLATION:

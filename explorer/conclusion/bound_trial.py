@@ -6,6 +6,7 @@ bound that it would advise, with limited work. That bound is a guess: the trial 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from enum import Enum, auto
 
 from attrs import evolve, frozen
@@ -52,8 +53,12 @@ class BoundTrial:
     """Only what is also true without the bound."""
 
 
-def try_bound(check: Check, bound: Bound, spent_seconds: float) -> BoundTrial:
+def try_bound(
+    check: Check, bound: Bound, spent_seconds: float, on_stall: Callable[[Verdict], None]
+) -> BoundTrial:
     """Run a check within a further bound, under its own limits.
+
+    ``on_stall`` is called before a stall is followed further, which may take ten seconds.
 
     Raises:
         ModelError: if the model breaks a rule within the bound.
@@ -72,7 +77,7 @@ def try_bound(check: Check, bound: Bound, spent_seconds: float) -> BoundTrial:
     search = decision.search
     result = TrialResult.UNDECIDED
     if not decision.audit.difference:
-        result = _result_of(bounded, search, conclusion.verdicts)
+        result = _result_of(bounded, search, conclusion.verdicts, on_stall)
     if StopReason.INTERRUPT in (search.stopped_by, search.time_limit.reason):
         raise KeyboardInterrupt
     verdicts = tuple(_without_bound(verdict, bounded.bound) for verdict in conclusion.verdicts)
@@ -80,11 +85,17 @@ def try_bound(check: Check, bound: Bound, spent_seconds: float) -> BoundTrial:
     return BoundTrial(result, evolve(bounded, strict=check.strict), search, Conclusion(verdicts, findings))
 
 
-def _result_of(check: Check, search: Explored, verdicts: tuple[Verdict, ...]) -> TrialResult:
+def _result_of(
+    check: Check, search: Explored, verdicts: tuple[Verdict, ...], on_stall: Callable[[Verdict], None]
+) -> TrialResult:
     if any(verdict.outcome is Outcome.VIOLATED and verdict.path is not None for verdict in verdicts):
         return TrialResult.VIOLATION
-    if any(verdict.has_stalled for verdict in verdicts):
-        return TrialResult.STALL
+    if stalled := [verdict for verdict in verdicts if verdict.has_stalled]:
+        from everyway.explorer.safeguards.stalls.persistence import persists  # few checks need it
+
+        on_stall(stalled[0])
+        is_lasting = any(persists(verdict, check.system, search.time_limit) for verdict in stalled)
+        return TrialResult.LASTING_STALL if is_lasting else TrialResult.STALL
     if all(verdict.outcome is Outcome.HOLDS for verdict in verdicts):
         return TrialResult.NO_FAILURE
     return TrialResult.UNDECIDED
