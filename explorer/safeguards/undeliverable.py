@@ -15,10 +15,13 @@ cycle there, in which late timeouts fire. A pass covers these timeouts, and a ru
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
+from functools import partial
 
 from attrs import evolve
 
+from everyway.explorer.control.deadline import try_until
 from everyway.explorer.engine import Explored
 from everyway.explorer.verdict import Verdict, as_path
 from everyway.invariants.machinery.fair_runs import closes_loop, unfairness
@@ -50,7 +53,7 @@ def real_verdicts(
         own = system.with_own_lookahead()
         try:
             with own.bottom_components.limited_to(MAX_LOOKAHEAD_EXPANSIONS):
-                repeated = _with_real_run(own, verdict)
+                repeated = try_until(math.inf, partial(_with_real_run, own, verdict))
         except LookaheadLimitError:
             return None
         if repeated is None:
