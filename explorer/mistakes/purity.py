@@ -17,7 +17,7 @@ from typing import Any
 from attrs import define, field, fields_dict
 
 from everyway.explorer.engines.disagreement import impure_property
-from everyway.explorer.engines.tables.action_cache import ActionCache
+from everyway.explorer.engines.tables.caches.action_cache import ActionCache
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.search import Step
 from everyway.inspection.places import member_place

@@ -11,7 +11,7 @@ The work on a block of states (``worker.py``):
     ``steps.py`` and ``expansion.py`` find the steps, with ``observers.py`` for observers, and ``timeouts.py`` and
     ``livelocks.py``, ``retry_cycles.py`` and ``due_timeouts.py`` for late timeouts.
     ``symmetry/`` checks symmetry and computes representatives, and
-    ``properties.py`` evaluates properties. The inner loops are in ``kernel.c``.
+    ``properties.py`` evaluates properties, with ``caches/``. The inner loops are in ``kernel.c``.
 
 The search:
     ``search.py`` expands blocks in an ``order.py`` and stores new states in ``states.py``. ``explored.py`` recovers

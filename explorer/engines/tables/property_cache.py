@@ -21,11 +21,11 @@ from everyway.support.errors import ModelError, is_from_debugger
 
 from . import kernel
 from .arrays import NONE, GrowingArray, RowSet
+from .caches.result_tree import Fields, ResultTree
 from .encoding import attribute
 from .kernel import Numbers, Rows
 from .layout import LayoutChange, RowLayout
 from .protocol import ProtocolTables
-from .result_tree import Fields, ResultTree
 from .symmetry.images import Images, Numbering
 from .symmetry.symmetry import WORDING, WORDING_FIELDS
 

@@ -25,7 +25,7 @@ from everyway.language.shared import Act, ActionRunner, Shared, State, acts, gro
 from everyway.language.variables import Entry, MissingCell, VariableLayout
 from everyway.support.errors import ModelError
 
-from .action_cache import ActionCache, Steps
+from .caches.action_cache import ActionCache, Steps
 from .elements.actions import SplitActions
 from .elements.recording import PropertyEvaluator
 from .elements.rewriting import Instrumentation

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any
 
-from everyway.explorer.engines.tables.action_cache import ActionCache
+from everyway.explorer.engines.tables.caches.action_cache import ActionCache
 from everyway.explorer.renaming import rename_nodes
 from everyway.language.semantics.behaviour import NeedsCell
 from everyway.language.shared import Act

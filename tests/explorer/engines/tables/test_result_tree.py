@@ -4,8 +4,9 @@ import pytest
 from attrs import frozen
 
 from everyway import Limits, Message, Node, Outcome, Protocol, System, always, choice, on
-from everyway.explorer.engines.tables import property_cache, result_tree
+from everyway.explorer.engines.tables import property_cache
 from everyway.explorer.engines.tables.arrays import NONE
+from everyway.explorer.engines.tables.caches import result_tree
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.engines.tables.symmetry.symmetry import NotSymmetricError
 from everyway.invariants.quantified import every, every_pair

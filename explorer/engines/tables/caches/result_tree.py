@@ -13,7 +13,7 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from operator import itemgetter
 from typing import NamedTuple
 
-from .arrays import NONE
+from everyway.explorer.engines.tables.arrays import NONE
 
 MAX_BRANCHES = 20_000
 """The size at which a tree is cleared; about 8 MB."""
