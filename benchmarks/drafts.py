@@ -18,6 +18,7 @@ from typing import Any
 
 DRAFTS = Path(__file__).resolve().parents[1] / "tests" / "designs" / "drafts"
 MEASURED = ("orders", "lockout", "sequencer", "river", "redpanda", "dhcp", "token_ring", "views")
+DECIDED = ("No bug found", "Bug found")
 TARGET_RATIO = 2.0
 TWIN = """
 from everyway import System
@@ -60,11 +61,11 @@ def main() -> int:
             seconds, report = measure(f"{DRAFTS / name}.py:Right")
             twin_seconds, twin_report = measure(write_twin(name, report.get("bound", {}), Path(folder)))
             ratio = seconds / twin_seconds
-            has_missed |= ratio > TARGET_RATIO or "Undecided" in report["verdict"]
+            has_missed |= ratio > TARGET_RATIO or not report["verdict"].startswith(DECIDED)
             print(
                 f"{name:12} {seconds:5.1f} s, twin {twin_seconds:5.1f} s, ratio {ratio:.1f}  {report['verdict']}"
             )
-            if "Undecided" in twin_report["verdict"]:
+            if not twin_report["verdict"].startswith(DECIDED):
                 print(f"{'':12} the twin: {twin_report['verdict']}")
     return int(has_missed)
 

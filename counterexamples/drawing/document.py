@@ -1,4 +1,4 @@
-"""The HTML skeleton of every page, and the plain style of the frontier page and the claims page."""
+"""The HTML skeleton of every page, and the plain style of the claims page."""
 
 from __future__ import annotations
 
@@ -46,12 +46,7 @@ def html_page(title: str, style: str, body: str, *, allowed: Sequence[str] = ())
     return "\n".join(lines) + "\n"
 
 
-def document(title: str, style: str, lines: Iterable[str], *, has_scripts: bool = False) -> str:
-    """Return a page of text and embedded pictures, given its title, additional CSS, and its body as lines of HTML.
-
-    ``has_scripts`` allows the scripts of embedded pages, which inherit this page's content security policy.
-    """
+def document(title: str, style: str, lines: Iterable[str]) -> str:
+    """Return a page of text and embedded pictures, given its title, additional CSS, and its body as lines of HTML."""
     body = "\n".join(["<main>", *lines, "</main>"])
-    return html_page(
-        title, _STYLE + style, body, allowed=["img-src data:", *([INLINE_SCRIPTS] if has_scripts else [])]
-    )
+    return html_page(title, _STYLE + style, body, allowed=["img-src data:"])

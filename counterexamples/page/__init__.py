@@ -18,7 +18,7 @@ from everyway.support.printable import printable_lines
 
 from .space import Space
 
-__all__ = ["Space", "as_html", "as_json", "page_style"]
+__all__ = ["Space", "as_html", "as_json", "page_body", "page_style"]
 
 SCRIPTS = ("run.js", "picture.js", "panel.js", "roles.js", "page.js")
 """The scripts in dependency order. The page concatenates them into one module."""
@@ -44,6 +44,16 @@ def as_html(data: Mapping[str, Any], *, is_served: bool = False) -> str:
         data: what ``run.js`` reads: the tables of ``Space``, and a tab for each promise.
         is_served: whether the page may request further states from its server.
     """
+    return html_page(
+        f"{data['tabs'][data['chosen']]['title']} – everyway",
+        page_style(),
+        page_body(data),
+        allowed=["connect-src 'self'" if is_served else "connect-src 'none'", INLINE_SCRIPTS],
+    )
+
+
+def page_body(data: Mapping[str, Any]) -> str:
+    """Return the elements and scripts of the page. They need ``page_style`` and ``INLINE_SCRIPTS``."""
     folder = resources.files(__name__)
     packed = zlib.compress(as_json(data).encode(), 9)
     parts = {
@@ -51,12 +61,7 @@ def as_html(data: Mapping[str, Any], *, is_served: bool = False) -> str:
         "DATA": base64.b64encode(packed).decode(),
     }
     template = folder.joinpath("template.html").read_text(encoding="utf-8")
-    return html_page(
-        f"{data['tabs'][data['chosen']]['title']} – everyway",
-        page_style(),
-        re.sub(r"\b(SCRIPT|DATA)\b", lambda name: parts[name[0]], template),
-        allowed=["connect-src 'self'" if is_served else "connect-src 'none'", INLINE_SCRIPTS],
-    )
+    return re.sub(r"\b(SCRIPT|DATA)\b", lambda name: parts[name[0]], template)
 
 
 def page_style() -> str:

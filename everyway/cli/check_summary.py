@@ -36,6 +36,7 @@ from everyway.reports.wording import (
     describe_verdict,
     violations,
 )
+from everyway.support.glyphs import for_encoding
 from everyway.support.naming import counted, enumerated
 
 from .options import ReportOptions
@@ -100,7 +101,7 @@ def printing_report(
             "runs": _other_runs(report) if runs and not options.verbose else [],
             **(advice or {}),
         },
-        verdict=_conclusion(report) + (f"; {caveat}" if caveat else ""),
+        verdict=_conclusion(report, caveat, out),
         outcome=report.outcome,
         is_partial=any(verdict.is_partial for verdict in report.verdicts),
         is_verbose=options.verbose,
@@ -112,12 +113,15 @@ def printing_report(
         with printing(evolve(summary, results=results, remarks=answer), out):
             pass
         out.print()
+        warnings = [] if options.quiet else sample.runs()
+        named = [claim_of(run.verdict.property) for run in warnings]
+        declared = "" if sample.breaks[0].is_mistake else "The model declares this limit. "
         summary = Summary(
-            scope=["Warning: with one fault, which this check did not ask for, a promise breaks."],
-            runs=[] if options.quiet else sample.runs(),
-            results=sample.results,
-            remarks=sample.remarks,
-            verdict=sample.describe_first_break(),
+            scope=["Warning: a fault that this check did not ask for breaks a promise."],
+            runs=warnings,
+            results=[result for result in sample.results if result.name not in named],
+            remarks=sample.remarks if options.verbose else {},
+            verdict=f"{declared}To check and draw it:",
             is_verbose=options.verbose,
         )
     with printing(summary, out):
@@ -224,7 +228,7 @@ def _findings(report: Report, runs: Sequence[ShownRun], *, is_verbose: bool) -> 
     # That a goal is never reached also rests on the runs that were left out.
     passed += [one.property for one in report.verdicts if one.has_run and one.path is None]
     restrictions = describe_restrictions(
-        report.check, report.assumptions, report.check.properties if is_verbose else passed, is_single=True
+        report.check, report.assumptions, report.check.properties if is_verbose else passed
     )
     assumptions = other_assumptions([one for one in report.assumptions if one.code != SEARCH_BOUNDED])
     return {
@@ -267,7 +271,7 @@ def _name_shown(report: Report, outcome: Outcome) -> str:
     return f" ({enumerated([claim_of(shown.property), *others])})"
 
 
-def _conclusion(report: Report) -> str:
+def _conclusion(report: Report, caveat: str, out: Console) -> str:
     """Return the last line, e.g. "1 violated (agreement), 4 hold with crashes ≤ 1 (all 190 states, 0.4 s)"."""
     outcomes = Counter(verdict.outcome for verdict in report.verdicts if not verdict.is_partial)
     counts = {
@@ -292,7 +296,16 @@ def _conclusion(report: Report) -> str:
     if report.statistics.pruned and own_boundary(report.system) is not None:
         states += " within the model's boundary"
     seconds = max(report.statistics.seconds, time.monotonic() - report.began)
-    text += f" ({states}, {seconds:.1f} s)"
-    if report.fails_on_notices:
-        text += f"; --strict fails because of {counted(len(report.notices), 'notice')}"
-    return text
+    remarks = (
+        f"; --strict fails because of {counted(len(report.notices), 'notice')}"
+        if report.fails_on_notices
+        else ""
+    )
+    if caveat:
+        remarks += f"; {caveat}"
+    timed = f"{text} ({states}, {seconds:.1f} s){remarks}"
+    untimed = f"{text} ({states}){remarks}"
+    wraps_for_time = (
+        len(for_encoding(untimed, out.encoding)) <= out.width < len(for_encoding(timed, out.encoding))
+    )
+    return untimed if wraps_for_time else timed

@@ -60,16 +60,6 @@ class FaultSample:
             )
         ]
 
-    def describe_first_break(self) -> str:
-        """Return the verdict of the report: which fault breaks which promise. ``reproducing_command`` follows it."""
-        from everyway.reports.frontier_verdict import what_breaks
-        from everyway.reports.frontier_wording import quoted
-
-        first = self.breaks[0]
-        text = what_breaks([first], quoted(claim_of(first.verdict.property)))
-        declared = "" if first.is_mistake else ", as the model declares"
-        return f"{text}{declared}. To check and draw it:"
-
 
 def sample_faults(
     subject: Any, report: Report, properties: Sequence[str] | None, options: ClimbOptions

@@ -71,6 +71,8 @@ def table_lines(
     for beyond, group in groups.items():
         for standing in group:
             yield from _row(frontier, standing, shown, indent, out)
+            for note, kind in footnotes(standing, columns(frontier), is_verbose=is_verbose):
+                yield from _wrapped(note, _LINE_STYLES[kind], NOTE_MARGIN, out)
         if beyond:
             subject = "also survives" if len(group) == 1 else f"these {len(group)} also survive"
             yield from _wrapped(f"{subject}: {beyond}", "", NOTE_MARGIN, out)
@@ -116,8 +118,6 @@ def _row(
             text = Text()
         text.append(found.text.rjust(right_edge - text.cell_len), _LINE_STYLES[found.kind])
     yield text
-    for note, kind in footnotes(standing, columns(frontier)):
-        yield from _wrapped(note, _LINE_STYLES[kind], NOTE_MARGIN, out)
 
 
 def _wrapped(words: str, style: str, margin: int, out: Console) -> Iterator[Text]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
@@ -19,49 +20,42 @@ from everyway.api.shown_breaks import (
 )
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing
 from everyway.counterexamples.explaining.explanation import explain_variant
+from everyway.counterexamples.wording.labels import is_built_in
 from everyway.explorer import Outcome
-from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED
 from everyway.invariants.machinery.property import PropertyKind, claim_of
+from everyway.language.transition_system import model_of
 from everyway.reports.dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnotes, rows, title
-from everyway.reports.frontier_verdict import describe_outcome, states_bound, what_breaks
+from everyway.reports.frontier_verdict import describe_open_cells, describe_outcome, what_breaks
 from everyway.reports.frontier_wording import (
     LineKind,
     advise_on_switches,
     advise_on_waits,
-    also_tried,
     commands,
     deciding_commands,
-    describe_design,
     describe_standing,
-    exempt_nodes,
-    extent_sections,
-    impossible_faults,
     needs,
     obstacle_lines,
     recovery_lines,
     strength_lines,
     timing_lines,
     undecided_faults,
-    unstated_exemptions,
-    untried_faults,
     visited_lines,
 )
 from everyway.reports.notices import describe_notices
-from everyway.reports.scope import describe_heading, describe_restrictions, other_assumptions
+from everyway.reports.scope import describe_heading
 from everyway.reports.unreached import describe_unreached_in
 from everyway.reports.wording import KNOWN_LIMIT_MARK
 
 from .frontier_grid import mark_of, table_lines
+from .frontier_scope import scope_sections
 from .options import ReportOptions
 from .summary import (
     KNOWN_LIMIT_STYLE,
-    MORE_HINT,
     ResultLine,
-    Sections,
     ShownRun,
     Summary,
     print_body,
@@ -74,6 +68,8 @@ if TYPE_CHECKING:
 
     from everyway.automatic.mutation.strength import Strength
     from everyway.counterexamples.explaining.explanation import Explanation
+
+PICTURES_HINT = "--diagram run.svg, --report run.html"
 
 
 @define
@@ -98,7 +94,7 @@ class Opening:
         print_body(Summary(scope, _runs(frontier, to_draw, None)), console(ascii_only=self.options.ascii))
 
     def print_table(self, frontier: Frontier, next_step: str) -> None:
-        """Print the table, the goals that were reached, and a line on what the search does next, if one is given."""
+        """Print the table, the goals that were reached, and on stderr what the search does next, if that is given."""
         self.print_run(frontier)
         self.table_from, out = frontier, console(ascii_only=self.options.ascii)
         for standing in frontier.standings:
@@ -106,9 +102,8 @@ class Opening:
                 self.goals += _results(frontier, standing, (), is_verbose=False)
         table = list(table_lines(frontier, rows(frontier), title(frontier), out))
         print_body(Summary((), table=table, results=self.goals), out)
-        out.print()
         if next_step:
-            say(out, next_step, "dim")
+            say(console(sys.stderr), next_step, "dim")
 
 
 @contextmanager
@@ -139,7 +134,7 @@ def printing_frontier(
         proof: a line that suggests a proof, if one may succeed.
         explanation: the explanation of the first bug.
         opening: what was printed before, and is left out.
-        has_pictures: whether a diagram or a page is saved, so that neither is suggested.
+        has_pictures: whether a diagram or a page is saved, so that ``-v`` suggests neither.
         recheck: the command that finds the leading bug again.
         resume_command: the command that continues the search; empty without a checkpoint.
     """
@@ -165,50 +160,44 @@ def printing_frontier(
     drawn = [] if options.quiet else _breaks_to_draw(frontier, is_verbose=options.verbose)
     opening = opening or Opening(options)
     scope, to_draw = [] if opening.has_heading else _heading(frontier), drawn
-    if opening.drawn is not None:
-        # The bug that the verdict names is always drawn, even if another run was found first.
-        named = break_to_show(frontier)
-        if named is None or not named.is_mistake or _is_same(named, opening.drawn):
-            to_draw = []
-        drawn = [*to_draw, *(found for found in frontier.mistakes if _is_same(found, opening.drawn))]
-    if not (options.quiet or frontier.mistakes):
-        after_repairs = _breaks_despite_repairs(frontier, drawn, is_verbose=options.verbose)
-        drawn, to_draw = [*drawn, *after_repairs], [*to_draw, *after_repairs]
-    is_bound_stated = states_bound(frontier)
-    unstated = [one for one in frontier.findings if not (is_bound_stated and one.code == SEARCH_BOUNDED)]
-    restrictions = _restrictions(frontier, is_verbose=options.verbose)
+    if opening.drawn is not None and (opening.drawn.is_mistake or not frontier.mistakes):
+        # A second bug gets only a line, and the command that draws it.
+        to_draw = []
+        drawn = [
+            found for found in (*frontier.all_breaks, *frontier.unconfirmed) if _is_same(found, opening.drawn)
+        ]
+    if options.verbose and not (options.quiet or frontier.mistakes):
+        drawn = to_draw = [*drawn, *_breaks_despite_repairs(frontier, drawn)]
+    titled = frontier if opening.table_from is None else opening.table_from
+    is_bound_in_title = bool(rows(titled)) and titled.bound == frontier.bound
+    # After a bug or a stall, the user edits the model before the open cells matter.
+    explains_cells = options.verbose or not (frontier.mistakes or recheck)
     unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
     advises_resume = bool(resume_command) and _is_worth_resuming(frontier)
     remarks = {
         "recovery": recovery_lines(frontier),
-        "undecided": undecided_faults(frontier, drawn) if rows(frontier) or not frontier.mistakes else (),
-        **_coverage(frontier, is_verbose=options.verbose),
-        "not tried": untried_faults(frontier),
+        "undecided": undecided_faults(frontier, drawn) if explains_cells else (),
+        "visited": visited_lines(frontier) if options.verbose else (),
+        "stopped": () if options.verbose else obstacle_lines(frontier),
+        **scope_sections(frontier, is_bound_in_title=is_bound_in_title, is_verbose=options.verbose),
         "strength": strength_lines(strength),
         "timing": timing_lines(timing),
-        "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
-        "assumes": [
-            *describe_design(frontier),
-            *restrictions,
-            *other_assumptions(unstated),
-            *unstated_exemptions(frontier),
-        ],
         "empty": []
         if frontier.is_interrupted or frontier.stuck_call
         else describe_empty_promises(frontier.check, unbroken),
         "never ran": describe_unreached_in(frontier),
-        "notice": _notices(frontier, drawn),
+        "notice": _notices(frontier, drawn, is_verbose=options.verbose),
         "try": [
             *advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes]),
             *advise_on_repairs(frontier),
             *advise_on_switches(frontier),
-            *advise_on_waits(frontier),
+            *(advise_on_waits(frontier) if options.verbose else ()),
             *deciding_commands(frontier, words),
         ],
         "prove": proof,
-        "more": commands(frontier, words)
+        "more": [*commands(frontier, words), *([PICTURES_HINT] if drawn and not has_pictures else [])]
         if options.verbose
-        else _hints(frontier, has_pictures=has_pictures, advises_resume=advises_resume),
+        else _hints(frontier, has_run=bool(drawn) or options.quiet, advises_resume=advises_resume),
     }
     summary = summarize_standings(frontier, out, drawn, is_verbose=options.verbose)
     if opening.table_from is not None:
@@ -229,8 +218,7 @@ def printing_frontier(
         if frontier.standings
         else "The model has no promises, so nothing was checked.",
         outcome=frontier.outcome,
-        is_partial=bool(frontier.scope.undecided)
-        or any(standing.is_partial for standing in frontier.standings),
+        is_partial=bool(describe_open_cells(frontier)),
     )
     with printing(summary, out):
         yield
@@ -281,7 +269,12 @@ def _changed_rows(earlier: Frontier, frontier: Frontier) -> list[Standing]:
     def row(results: Frontier, standing: Standing) -> tuple[object, ...]:
         kinds = columns(results)
         cells = {kind: found for kind in kinds if (found := cell(standing, kind)).kind is not LineKind.PLAIN}
-        return standing.property.name, mark_of(results, standing), cells, list(footnotes(standing, kinds))
+        return (
+            standing.property.name,
+            mark_of(results, standing),
+            cells,
+            list(footnotes(standing, kinds, is_verbose=False)),
+        )
 
     printed = [row(earlier, standing) for standing in rows(earlier)]
     return [standing for standing in rows(frontier) if row(frontier, standing) not in printed]
@@ -294,37 +287,27 @@ def _is_worth_resuming(frontier: Frontier) -> bool:
     return is_cut_short and is_undecided and not frontier.mistakes
 
 
-def _hints(frontier: Frontier, *, has_pictures: bool, advises_resume: bool) -> list[str]:
-    if frontier.mistakes:
-        return [] if has_pictures else [MORE_HINT]
-    return ["--within 10m searches longer"] if frontier.scope.undecided and not advises_resume else []
+def _hints(frontier: Frontier, *, has_run: bool, advises_resume: bool) -> list[str]:
+    hints = []
+    if frontier.scope.undecided and frontier.outcome is Outcome.HOLDS and not advises_resume:
+        hints.append("--within 10m searches longer")
+    if frontier.known_limits and not (has_run or frontier.mistakes):
+        hints.append("-v draws the declared failures")
+    return ["; ".join(hints)] if hints else []
 
 
 def _heading(frontier: Frontier) -> list[str]:
     return [describe_heading(frontier.check)]
 
 
-def _restrictions(frontier: Frontier, *, is_verbose: bool) -> list[str]:
-    """Return the rules on which the passes rest. That a goal is never reached rests on them too."""
-    passed = [
-        standing.property
-        for standing in frontier.standings
-        if is_verbose or _has_claim_about_all_runs(standing)
-    ]
-    return describe_restrictions(frontier.check, frontier.findings, passed, is_single=False)
-
-
-def _has_claim_about_all_runs(standing: Standing) -> bool:
-    if standing.property.kind is PropertyKind.POSSIBLE:
-        return standing.outcome is Outcome.VIOLATED
-    return standing.outcome is Outcome.HOLDS or bool(standing.survived)
-
-
-def _notices(frontier: Frontier, drawn: Sequence[Break]) -> list[str]:
+def _notices(frontier: Frontier, drawn: Sequence[Break], *, is_verbose: bool) -> list[str]:
     findings = [finding for finding in frontier.findings if not finding.is_assumption]
     shown = {(test.file, test.line) for trace in map(run_of, drawn) if trace for test in trace.deciding}
     # The notices after those of the findings are about the journal.
-    return [*describe_notices(frontier.check, findings, shown), *frontier.notices[len(findings) :]]
+    about_journal = frontier.notices[len(findings) :]
+    if not (is_verbose or frontier.is_strict):  # the line of the promise has this doubt
+        findings = [finding for finding in findings if finding.code != "progress-rests-on-boundary"]
+    return [*describe_notices(frontier.check, findings, shown), *about_journal]
 
 
 def _may_be_superseded(found: Break | None) -> bool:
@@ -338,32 +321,28 @@ def _is_same(found: Break, other: Break) -> bool:
     )
 
 
-def _coverage(frontier: Frontier, *, is_verbose: bool) -> Sections:
-    if is_verbose:
-        return {"visited": visited_lines(frontier), **extent_sections(frontier)}
-    if rows(frontier):
-        return {"stopped": obstacle_lines(frontier), "also tried": also_tried(frontier)}
-    # The line of each promise says that it holds without faults.
-    covered = [line for line in extent_sections(frontier).get("covered", ()) if line != "no faults"]
-    return {"stopped": obstacle_lines(frontier), "covered": covered}
-
-
 def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
     """Return the first bug, unconfirmed run or known limit that shows something; if verbose, one for each promise."""
     first: dict[str, Break] = {}
     for found in breaks_to_show(frontier):
-        is_wanted = is_verbose or not (first or only_lacks_majority(found))
+        is_wanted = is_verbose or (not first and _is_instructive(found))
         if is_wanted and run_of(found) is not None:
             first.setdefault(found.verdict.property.name, found)
     return list(first.values())
 
 
-def _breaks_despite_repairs(frontier: Frontier, drawn: Sequence[Break], *, is_verbose: bool) -> list[Break]:
+def _is_instructive(found: Break) -> bool:
+    """Return whether a run is news. Authors know the limits that they declare, but readers of the library do not."""
+    return found.is_mistake or (
+        is_built_in(type(model_of(found.check.system))) and not only_lacks_majority(found)
+    )
+
+
+def _breaks_despite_repairs(frontier: Frontier, drawn: Sequence[Break]) -> list[Break]:
     """Return the violation that a known limit or a stall without a repair would hide."""
     breaks = [found for found in breaks_despite_repairs(frontier) if run_of(found) is not None]
     # A trap may need no further step to be one with restarts too.
-    new = [found for found in breaks if _steps_of(found) not in map(_steps_of, drawn)]
-    return new if is_verbose else new[:1]
+    return [found for found in breaks if _steps_of(found) not in map(_steps_of, drawn)]
 
 
 def _steps_of(found: Break) -> tuple[str, list[object]]:

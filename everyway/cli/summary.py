@@ -14,7 +14,7 @@ from attrs import field, frozen
 
 from everyway.explorer import Outcome, Verdict
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.reports.wording import KNOWN_LIMIT_MARK, describe_violation
+from everyway.reports.wording import KNOWN_LIMIT_MARK, describe_violation, without_name
 from everyway.support.glyphs import for_encoding
 from everyway.support.printable import printable
 from everyway.support.shell import CommandLine, wrap_command
@@ -128,14 +128,15 @@ def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
     from everyway.counterexamples.terminal import Caption
 
     title = describe_violation(run.verdict.property, run.trace, run.faults)
+    sentence = without_name(run.verdict.property, run.trace.sentence)
     is_undecided = run.verdict.outcome is Outcome.UNKNOWN
     if run.trace.stall:
         faults = f" {run.faults.replace('by', 'after', 1)}" if run.faults else ""
-        title = f"{run.trace.property}: undecided{faults}: {run.trace.stall}. {run.trace.sentence}"
+        title = f"{run.trace.property}: undecided{faults}: {run.trace.stall}. {sentence}"
     elif is_undecided:
         is_goal = run.verdict.property.kind is PropertyKind.POSSIBLE
         status = "undecided" if is_goal else "undecided, unconfirmed run"
-        title = f"{run.trace.property}: {status}: {run.verdict.why}. {run.trace.sentence}"
+        title = f"{run.trace.property}: {status}: {run.verdict.why}. {sentence}"
     caption = Caption(title, is_verbose=is_verbose, is_undecided=is_undecided)
     print_run(out, run.trace, run.explanation, caption)
     out.print()

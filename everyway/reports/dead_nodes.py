@@ -1,7 +1,7 @@
 """A progress promise that fails while nodes are down or the network is split: what a repair changes, and the advice.
 
-Advice that excuses such a run must not excuse a bug in recovery too. An assumption of no crashes would, because it
-also waives the crashes that are followed by a restart.
+An assumption of fewer crashes also waives the crashes that are followed by a restart. So it is advised only for several
+dead nodes, and only if the search has found no bug in recovery.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import attrs
 
 from everyway.api.shown_breaks import lasting_in
 from everyway.counterexamples.wording.labels import is_built_in
-from everyway.explorer import Verdict
+from everyway.explorer import Verdict, Waits
 from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.fair_runs import deciding_atoms
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
@@ -26,7 +26,7 @@ from everyway.language.recording import recorded
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 from everyway.language.transition_system import TransitionSystem, fault_assumptions, model_of
 from everyway.language.world import World
-from everyway.support.naming import counted, enumerated
+from everyway.support.naming import enumerated
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Break, Frontier, Standing
@@ -87,27 +87,29 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
     system = frontier.check.system
     if not isinstance(system, System):
         return
-    restarting: dict[str, None] = {}
-    healing: dict[str, None] = {}
+    needs_restarts = needs_heals = False
     for standing in frontier.standings:
         prop, bugs = standing.property, [found for found in standing.breaks if found.is_mistake]
+        stalls = [found for found in [standing.unconfirmed] if found and found.verdict.waits is Waits.GROWING]
         stalled = LastingFaults() if standing.unconfirmed is None else lasting_in(standing.unconfirmed)
         if stalled.is_split or any(lasting_in(bug).is_split for bug in bugs):
-            healing[claim_of(prop)] = None
-        crashes = min(
-            (bug.combination.faults.get("crashes", 0) for bug in bugs if _dead_nodes(bug.verdict)), default=0
-        )
-        has_recovery_bug = standing.despite_repairs is not None and standing.despite_repairs.is_mistake
-        if crashes > 1 and not has_recovery_bug and not standing.relies_on_restarts:
-            # An assumption of fewer crashes would also excuse every bug that needs as many restarts.
-            yield (
-                f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down, see "Crashes and '
-                'partitions" in `everyway learn liveness`'
+            needs_heals = True
+            # The search may have ended before it tried the other fault, and one edit should be enough.
+            needs_restarts |= _is_open(
+                frontier, standing, "crashes", Faults(crashes=Budget(1), restarts=Budget(1))
             )
+        with_dead_nodes = [found for found in (*bugs, *stalls) if _dead_nodes(found.verdict)]
+        crashes = min((found.combination.faults.get("crashes", 0) for found in with_dead_nodes), default=0)
+        unrepaired = standing.despite_repairs or standing.stall_despite_repairs
+        has_recovery_bug = unrepaired is not None and unrepaired.is_mistake
+        if crashes > 1 and not has_recovery_bug and not standing.relies_on_restarts:
+            yield f"to excuse {crashes} or more crashes, even with restarts, add to `assumes`:"
+            yield f"assume({json.dumps(prop.name, ensure_ascii=False)}, crashes={crashes - 1})"
         elif len(stalled.down) == 1 or (crashes == 1 and any(lasting_in(bug).down for bug in bugs)):
             # If the model assumes that no node restarts, fair restarts would leave no crash that can fail the check.
             if all(one.allows(prop.name, Faults(restarts=Budget(1))) for one in fault_assumptions(system)):
-                restarting[claim_of(prop)] = None
+                needs_restarts = True
+                needs_heals |= _is_open(frontier, standing, "partitions", Faults(partitions=Budget(1)))
         elif crashes == 1 and prop.name in _BLOCKING and system.fairness.restarts is Strength.NONE:
             yield (
                 "if participants may wait for a restart, list atomic_commit.with_recovery in promises() instead. That "
@@ -120,8 +122,19 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
             )
         elif _hides_recovery(frontier, standing):
             yield "whether participants decide after a restart is not checked: add atomic_commit.recovery to promises()"
-    if restarting or healing:
-        yield _advise_on_fairness(system.fairness, list(restarting), list(healing))
+    if needs_restarts or needs_heals:
+        repairs, _ = describe_repairs(restarts=needs_restarts, heals=needs_heals)
+        yield f"to check only runs where {repairs.removeprefix('crashed ')}, declare:"
+        yield f"fairness = {_as_source(with_fair_repairs(system.fairness, restarts=needs_restarts, heals=needs_heals))}"
+
+
+def _is_open(frontier: Frontier, standing: Standing, kind: str, faults: Faults) -> bool:
+    """Return whether a temporal promise has to survive a kind of fault, and is not decided under it."""
+    prop = standing.property
+    if prop.kind is not PropertyKind.TEMPORAL or kind not in frontier.kinds or kind in frontier.impossible:
+        return False
+    is_required = all(one.allows(prop.name, faults) for one in fault_assumptions(frontier.check.system))
+    return is_required and not standing.is_decided_under(kind)
 
 
 def _excuses_restarts(system: System, standing: Standing) -> bool:
@@ -143,15 +156,6 @@ def _hides_recovery(frontier: Frontier, standing: Standing) -> bool:
         return False
     is_checked = any(other.property.name == atomic_commit.recovery.name for other in frontier.standings)
     return not is_checked and any("crashes" in found.combination.faults for found in standing.known_limits)
-
-
-def _advise_on_fairness(fairness: Fairness, restarting: list[str], healing: list[str]) -> str:
-    repairs, waived = describe_repairs(restarts=bool(restarting), heals=bool(healing))
-    names = enumerated([f'"{name}"' for name in dict.fromkeys([*restarting, *healing])])
-    fair = with_fair_repairs(fairness, restarts=bool(restarting), heals=bool(healing))
-    return (
-        f"for {names}: if {repairs}, declare that: fairness = {_as_source(fair)}. {waived} no longer checked"
-    )
 
 
 def describe_repairs(*, restarts: bool, heals: bool) -> tuple[str, str]:
@@ -211,6 +215,8 @@ def _dead_nodes(verdict: Verdict) -> list[str]:
     states = [visit.state for visit in verdict.path or ()]
     if not states or not isinstance(world := states[-1], World):
         return []
+    if verdict.stall is not None:
+        return _dead_majorities(world)
     if goal.kind is PropertyKind.TEMPORAL and verdict.loop is not None:
         atoms = deciding_atoms(stated_formula(goal), states, verdict.loop)
         if not atoms:

@@ -12,8 +12,9 @@ from everyway.api.frontier import report_of, run_of
 from everyway.api.shown_breaks import breaks_despite_repairs, breaks_to_show, is_confirmed
 from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 from everyway.counterexamples.drawing.canvas import escaped
-from everyway.counterexamples.drawing.document import document
+from everyway.counterexamples.drawing.document import INLINE_SCRIPTS, html_page
 from everyway.counterexamples.drawing.svg import to_svg
+from everyway.counterexamples.page import page_body, page_style
 from everyway.explorer.control.deadline import try_until
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted
@@ -30,12 +31,15 @@ from .frontier_wording import (
     extent_sections,
     impossible_faults,
     recovery_lines,
+    skipped_by_quick,
+    skipped_searches,
     title_of,
     undecided_faults,
     unstated_exemptions,
     untried_faults,
 )
-from .run_page import framed
+from .run_page import page_data
+from .wording import KNOWN_LIMIT_MARK
 
 _CLASSES = {
     LineKind.PLAIN: "",
@@ -51,16 +55,17 @@ _MEANINGS = {
     "?": "undecided",
 }
 _STYLE = """
-body { max-width: 90rem; margin-top: 1rem } h1 { font-size: 1.3rem; margin: 0 } h2 { font-size: 1.05rem }
-p { margin: .3rem 0 } .verdict { font-weight: bold } .legend { font-size: .85rem }
-.table { overflow-x: auto } table { border-collapse: collapse; margin-bottom: .4rem }
-th, td { white-space: nowrap; text-align: right; padding: .1rem 0 .1rem 1.6rem }
-th[scope=col] { color: var(--soft); font-weight: normal; border-bottom: 1px solid var(--line) }
-th:first-child { text-align: left; padding-left: 0 }
-td[colspan] { text-align: left; white-space: normal }
-.limit { color: light-dark(#8a3ab0, #d9a3f5) }
-.caveat { border-left: 3px solid var(--soft); padding-left: .6rem; margin: .5rem 0 }
-.page { outline: 1px solid var(--line); margin: 1rem 0 }
+.frontier { max-width: 1440px; margin: 0 auto; padding: 18px 28px; border-bottom: 1px solid var(--line);
+  overflow-wrap: anywhere;
+  & h1 { font-size: 1.3rem } & h2 { font-size: 1.05rem } & p { margin: .3rem 0 } & .verdict { font-weight: bold }
+  & .soft { color: var(--soft) } & .bad { color: var(--fault) } & .limit { color: light-dark(#8a3ab0, #d9a3f5) }
+  & :is(.table, .picture) { overflow-x: auto } & table { width: auto; table-layout: auto; font-size: inherit }
+  & :is(th, td) { width: auto; white-space: nowrap; text-align: right; padding: .1rem 0 .1rem 1.6rem }
+  & th[scope=col] { color: var(--soft); border: 0 } & th:first-child { text-align: left; padding-left: 0 }
+  & td[colspan] { text-align: left; white-space: normal; border: 0 }
+  & .caveat { border-left: 3px solid var(--soft); padding-left: .6rem; margin: .5rem 0 }
+  & img { margin: .6rem 0; max-width: max(100%, 44rem); height: auto }
+}
 """
 
 
@@ -68,7 +73,7 @@ class Runs(NamedTuple):
     """The runs of a search as HTML."""
 
     leading: str
-    """The run page of the run that every output shows, or its diagram if there was no time for that."""
+    """The body of the run page of the run that every output shows; empty if there was no time for that."""
     others: Sequence[str]
 
 
@@ -86,14 +91,18 @@ def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) 
     for found in breaks:  # the search with fair repairs may have found the same run again
         steps = tuple(str(visit.action) for visit in found.verdict.path or ())
         distinct.setdefault((found.verdict.property.name, str(found.combination), steps), found)
-    first, *others = distinct.values()
-    leading = _diagram(first, must_abort, is_open=True)
-    diagrams = [_diagram(found, must_abort) for found in others]
-    if not frontier.is_interrupted and run_of(first, must_abort) is not None:
-        draw = partial(framed, report_of(first), is_warning=not first.is_mistake)
-        if (page := try_until(math.inf, draw, must_abort)) is not None:
-            leading = f'<div class="page">{page}</div>'
-    return Runs(leading, diagrams)
+    first = breaks[0]
+    diagrams = [_diagram(found, must_abort, is_open=found is first) for found in distinct.values()]
+    is_drawable = not frontier.is_interrupted and run_of(first, must_abort) is not None
+    page = try_until(math.inf, partial(_run_page, first), must_abort) if is_drawable else None
+    return Runs("", diagrams) if page is None else Runs(page, diagrams[1:])
+
+
+def _run_page(found: Break) -> str:
+    data, _ = page_data(report_of(found))
+    if not found.is_mistake:
+        data["tabs"][data["chosen"]]["mark"] = KNOWN_LIMIT_MARK
+    return page_body(data)
 
 
 def frontier_page(
@@ -112,26 +121,27 @@ def frontier_page(
     visited = f"{counted(frontier.checks, 'check')}, {counted(frontier.states, 'state')}"
     facts = [describe_setting(frontier), visited, "" if frontier.is_done else "a longer search covers more"]
     verdict = describe_outcome(frontier)
-    return document(
-        headline,
-        _STYLE,
-        [
-            f"<h1>{escaped(headline)}</h1>",
-            f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict)}</p>',
-            *_table(frontier),
-            *_promises_without_row(frontier),
-            *(f"<p><b>Recovery:</b> {escaped(line)}</p>" for line in recovery_lines(frontier)),
-            _legend(frontier),
-            f"<p>To test a fix: <code>{escaped(recheck)}</code></p>" if recheck else "",
-            runs.leading,
-            "<h2>Other runs</h2>" if runs.others else "",
-            *runs.others,
-            "<h2>Extent of the search</h2>",
-            *_caveats(frontier),
-            f'<p class="soft">{escaped(" · ".join(filter(None, facts)))}</p>',
-            f'<p class="soft"><code>{escaped(command)}</code></p>' if command else "",
-        ],
-        has_scripts=True,
+    tag = "section" if runs.leading else "main"  # the run page has its own
+    lines = [
+        f'<{tag} class="frontier" aria-label="The result">',
+        f"<h1>{escaped(headline)}</h1>",
+        f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict)}</p>',
+        *_table(frontier),
+        *_promises_without_row(frontier),
+        *(f"<p><b>Recovery:</b> {escaped(line)}</p>" for line in recovery_lines(frontier)),
+        _legend(frontier),
+        f"<p>To test a fix: <code>{escaped(recheck)}</code></p>" if recheck else "",
+        f'</{tag}>{runs.leading}<section class="frontier" aria-label="Further runs and the scope">',
+        "<h2>Other runs</h2>" if runs.leading and runs.others else "",
+        *runs.others,
+        "<h2>Extent of the search</h2>",
+        *_caveats(frontier),
+        f'<p class="soft">{escaped(" · ".join(filter(None, facts)))}</p>',
+        f'<p class="soft"><code>{escaped(command)}</code></p>' if command else "",
+        "</section>",
+    ]
+    return html_page(
+        headline, page_style() + _STYLE, "\n".join(lines), allowed=["img-src data:", INLINE_SCRIPTS]
     )
 
 
@@ -171,7 +181,7 @@ def _label(frontier: Frontier, standing: Standing) -> str:
 def _legend(frontier: Frontier) -> str:
     used = {row_mark(frontier, standing) for standing in frontier.standings}
     entries = [f"{mark} {meaning}" for mark, meaning in _MEANINGS.items() if mark in used]
-    return f'<p class="soft legend">{" · ".join(entries)}</p>'
+    return f'<p class="small">{" · ".join(entries)}</p>'
 
 
 def _caveats(frontier: Frontier) -> Iterator[str]:
@@ -184,11 +194,9 @@ def _caveats(frontier: Frontier) -> Iterator[str]:
         "Scope": frontier.check.promise_scope,
         "Assumes": [*describe_design(frontier), *frontier.assumptions, *unstated_exemptions(frontier)],
         "Faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
-        "Not tried": list(untried_faults(frontier)),
+        "Not tried": [*skipped_searches(frontier), *skipped_by_quick(frontier), *untried_faults(frontier)],
         "Notice": frontier.notices,
     }
-    if frontier.fails_on_notices:
-        yield '<p class="caveat bad">The check is strict, and fails because of its notices.</p>'
     for label, lines in sections.items():
         yield from (f'<p class="caveat"><b>{label}:</b> {escaped(line)}</p>' for line in lines)
 

@@ -15,7 +15,7 @@ from everyway.language.faults import FAULTS
 from everyway.language.handler import Occasion
 from everyway.support.naming import enumerated
 
-from .frontier_wording import LineKind, needs
+from .frontier_wording import LineKind, needs, occurring_faults
 from .wording import KNOWN_LIMIT_MARK, MARKS, PARTIAL_MARK
 
 _HEADINGS = {"restarts": ("crash +", "restart")}
@@ -66,14 +66,13 @@ def title(frontier: Frontier) -> str:
         ):
             always.append("premature")
     besides = f", on top of any number of {enumerated([plural(kind) for kind in always])}" if always else ""
-    if frontier.bound:  # the bound may still rise after the table is printed
-        besides += f", up to a bound on {enumerated([name for name, _ in frontier.bound.limits])}"
-    return f"How many faults of one kind each promise survives{besides}:"
+    bound = f", while {frontier.bound}" if frontier.bound else ""
+    return f"Faults survived, one kind at a time{besides}{bound}:"
 
 
 def columns(frontier: Frontier) -> list[str]:
-    """Return the kinds of faults that have a column: those that can occur."""
-    return [kind for kind in frontier.kinds if kind not in frontier.impossible]
+    """Return the kinds of faults that have a column."""
+    return occurring_faults(frontier)
 
 
 def rows(frontier: Frontier) -> list[Standing]:
@@ -139,30 +138,31 @@ def _wider_bound(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, Li
     yield f"{faults}, it holds even while {wider.bound}", LineKind.PLAIN
 
 
-def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineKind]]:
-    """Yield what a row would leave unexplained."""
+def footnotes(
+    standing: Standing, kinds: list[str], *, is_verbose: bool = True
+) -> Iterator[tuple[str, LineKind]]:
+    """Yield what a row would leave unexplained. Unless ``is_verbose``, the scope states what its passes rest on."""
     for first in standing.breaks[:1]:  # it may need mixed faults, or other parameters
         kind = LineKind.BUG if first.is_mistake else LineKind.KNOWN_LIMIT
         if not any(cell(standing, fault).kind is kind for fault in kinds):
             yield f"but broken {needs(first)}", kind
-    if standing.boundary_note and standing.survived and not (standing.breaks or standing.unconfirmed):
-        if standing.waits is Waits.LEVEL:
+    if standing.outcome is Outcome.HOLDS and standing.unconfirmed is None:
+        for faults, why in standing.doubts:
+            yield f"with {faults.describe()}, {why}", LineKind.UNDECIDED
+        if is_verbose and standing.boundary_note and standing.waits is Waits.LEVEL:
             yield standing.boundary_note, LineKind.PLAIN
-        else:
-            yield f"but {standing.boundary_note}", LineKind.UNDECIDED
     yield from _wider_bound(standing, kinds)
     for fault in ("partitions", "cuts"):
         is_broken = fault in kinds and cell(standing, fault).kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)
         if (is_broken or fault in standing.stalls) and standing.with_repairs is not None:
             healing = cell(standing.with_repairs, fault)
             text = "survives any number of them" if healing.text == "any" else healing.text
-            yield f"if {plural(fault)} heal: {text}", healing.kind
+            if is_verbose or text != "?":
+                yield f"if {plural(fault)} heal: {text}", healing.kind
     if "restarts" in kinds and cell(standing, "restarts").is_ignored:
         yield "this promise ignores restarts: it is broken while the node is down", LineKind.PLAIN
-    if "crashes" in kinds and standing.relies_on_restarts:
-        is_excluded = cell(standing, "crashes").is_excluded
-        effect = ", so a crash alone is excluded" if is_excluded else ""
-        yield f"every crashed node is assumed to restart{effect}", LineKind.PLAIN
+    if is_verbose and "crashes" in kinds and standing.relies_on_restarts:
+        yield "every crashed node is assumed to restart, so a crash alone is excluded", LineKind.PLAIN
     # Nothing makes progress with all nodes down, so the promise itself must excuse that.
     prop = standing.property
     if (

@@ -106,7 +106,7 @@ def undecided_faults(frontier: Frontier, drawn: Sequence[Break] = ()) -> list[st
     told = tuple(found.verdict.why for found in drawn if found.verdict.stall and found.verdict.why)
     for kind, full_reason in frontier.undecided_reasons.items():
         reason = "see the run above" if full_reason.endswith(told) else full_reason
-        if kind not in frontier.skipped_faults or frontier.mistakes:  # ``untried_faults`` names the others
+        if kind not in frontier.skipped_faults or frontier.mistakes:  # ``skipped_searches`` names the others
             by_reason.setdefault(reason, []).append(plural(kind))
     is_limited = any(
         0 < standing.most_survived("duplicates") < ANY and not standing.violations_under("duplicates", ANY)
@@ -123,10 +123,8 @@ def undecided_faults(frontier: Frontier, drawn: Sequence[Break] = ()) -> list[st
 def exempt_nodes(frontier: Frontier) -> Iterator[str]:
     """Yield why faults do not strike some nodes, which the verdict names, and how to exempt them from fewer."""
     if frontier.scope.never_fail and frontier.kinds and not frontier.mistakes:
-        yield (
-            f"can_fail = False exempts {enumerated(frontier.scope.never_fail)} from all faults; can_crash = False "
-            f"would rule out only crashes"
-        )
+        nodes = enumerated(frontier.scope.never_fail)
+        yield f"can_fail = False exempts {nodes} from all faults; can_crash = False would rule out only crashes"
 
 
 def unstated_exemptions(frontier: Frontier) -> list[str]:
@@ -138,7 +136,7 @@ def unstated_exemptions(frontier: Frontier) -> list[str]:
 
 
 def also_tried(frontier: Frontier) -> Iterator[str]:
-    """Yield one line on what a search without a bug has tried beyond its table."""
+    """Yield one line on what a search has tried beyond its table, if that includes larger sizes."""
     largest: dict[str, Any] = {}
     for standing in frontier.standings:
         for size in standing.sizes:
@@ -146,8 +144,7 @@ def also_tried(frontier: Frontier) -> Iterator[str]:
     parts = ["mixed faults"] if frontier.has_mixed_faults else []
     if sizes := [_describe_size(name, value) for name, value in largest.items() if type(value) is int]:
         parts.append(f"up to {enumerated(sizes, 'or')}")
-    if parts and not frontier.mistakes:
-        yield f"{', and '.join(parts)} (-v has the details)"
+        yield ", and ".join(parts)
 
 
 def _describe_size(parameter: str, value: int) -> str:
@@ -157,25 +154,26 @@ def _describe_size(parameter: str, value: int) -> str:
     return counted(value, singular, name) if singular and singular != name else f"{name} = {value}"
 
 
-def untried_faults(frontier: Frontier) -> Iterator[str]:
-    """Yield which faults a search has left out, and the options that include further kinds."""
+def skipped_searches(frontier: Frontier) -> Iterator[str]:
+    """Yield the faults that the given budgets or a limit have kept a search from trying."""
     if exceeded := _exceeded_assumptions(frontier):
         limits = ", ".join(f"{kind} ≤ {most}" for kind, most in exceeded.items())
         yield f"the assumed faults ({limits}): the search started above them, and may have missed a bug"
-    names = [_FAULTS_ON_REQUEST.get(kind, plural(kind)) for kind in frontier.not_tried]
-    larger = ["larger parameters"] if adjustable_parameters(model_of(frontier.check.system)) else []
-    if frontier.mistakes:
-        if frontier.ended_by is Ending.BUG:
-            names += ["more faults", *larger] if frontier.kinds else larger
-        if names:
-            yield ", ".join(names)
-        return
-    if skipped := [plural(kind) for kind in frontier.skipped_faults]:
-        yield f"{enumerated(skipped)}: the search ended first"
-    if frontier.is_quick:
+    if frontier.skipped_faults and not frontier.mistakes:
+        yield f"{enumerated([plural(kind) for kind in frontier.skipped_faults])}: the search ended first"
+
+
+def skipped_by_quick(frontier: Frontier) -> Iterator[str]:
+    """Yield what ``--quick`` has left out of a search without a bug."""
+    if frontier.is_quick and not frontier.mistakes:
+        larger = ["larger parameters"] if adjustable_parameters(model_of(frontier.check.system)) else []
         mixed = ["more mixed faults"] if frontier.kinds else []
-        yield f"{', '.join([*larger, 'longer runs', *mixed])}; to try them, leave out --quick"
-    if names:
+        yield f"{', '.join([*larger, 'longer runs', *mixed])}: leave out --quick"
+
+
+def untried_faults(frontier: Frontier) -> Iterator[str]:
+    """Yield the kinds of faults that are not tried by default, and the options that include them."""
+    if names := [_FAULTS_ON_REQUEST.get(kind, plural(kind)) for kind in frontier.not_tried]:
         options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
         yield f"{', '.join(names)}: add --climb {options}"
     system = frontier.check.system
@@ -215,7 +213,7 @@ def extent_sections(frontier: Frontier) -> dict[str, list[str]]:
     prefix = "up to " if any(one.size for one in frontier.covered) else ""
     return {
         "covered": [prefix + covered] if covered else [],
-        "next": [f"not covered: {left}"] if left else [],
+        "next": [f"not covered: {left}"] if left not in ("", "no faults") else [],
     }
 
 
@@ -305,6 +303,8 @@ def describe_standing(
     described = bugs[:MAX_LISTED]
     if is_beside_table:
         described = [bug for bug in bugs if bug in drawn] or bugs[:1]
+        if any(run.verdict.stall and run.verdict.property.name == standing.property.name for run in drawn):
+            described = []  # the ending names its bug
     for one in described:
         if one not in drawn:
             yield f"broken {describe(one)}", LineKind.BUG
@@ -321,13 +321,16 @@ def describe_standing(
     yield from _describe_repairs(frontier, standing, drawn, is_beside_table=is_beside_table)
     if standing.survived:
         scope = _scope_of_survival(frontier, standing)
-        if not is_beside_table or not any(one.size for one in standing.survived):
+        if not is_beside_table or not (standing.breaks or any(one.size for one in standing.survived)):
             yield scope + survived(standing, occurring_faults(frontier)), LineKind.PLAIN
     is_undecided = standing.outcome is Outcome.UNKNOWN or not (standing.survived or standing.breaks)
     if is_undecided and standing.unconfirmed not in drawn:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
     if standing.outcome is Outcome.HOLDS and standing.boundary_note and not is_beside_table:
         yield standing.boundary_note, LineKind.PLAIN if standing.waits is Waits.LEVEL else LineKind.UNDECIDED
+    for faults, why in () if is_beside_table else standing.doubts:
+        if standing.outcome is Outcome.HOLDS and why != standing.boundary_note:
+            yield f"with {faults.describe()}, {why}", LineKind.UNDECIDED
     is_final = frontier.ended_by is not None
     if is_final and not is_beside_table and (limited := frontier.scope_of(standing).without_undecided):
         yield f"known to hold {limited}", LineKind.UNDECIDED

@@ -35,7 +35,7 @@ def describe_heading(check: Check, faults: str = "") -> str:
 
 
 def describe_restrictions(
-    check: Check, findings: Sequence[Finding], passed: Collection[Property], *, is_single: bool
+    check: Check, findings: Sequence[Finding], passed: Collection[Property], *, is_short: bool = False
 ) -> list[str]:
     """Return the rules that have left out runs, on which the passes of some promises rest.
 
@@ -43,31 +43,36 @@ def describe_restrictions(
         check: the check.
         findings: its findings, which say whether a rule has had an effect.
         passed: the promises that hold, at least under some faults.
-        is_single: whether it is a single check. The automatic search tries early timeouts as faults.
+        is_short: whether to use few words, and to leave out weak fairness, which is the default.
     """
     system = check.system
     if not passed:
         return []
     rules = (
-        _rules_of_protocol(check, system, findings, is_single=is_single) if isinstance(system, System) else []
+        _rules_of_protocol(check, system, findings, is_short=is_short) if isinstance(system, System) else []
     )
     lines = [*rules, *check.promise_scope]
     has_optional_steps = isinstance(system, System) and system.has_optional_steps_and_late_timeouts
     if has_optional_steps or any(prop.kind is PropertyKind.TEMPORAL for prop in passed):
-        lines += map(_explain_fairness, summarize_fairness(system).split("; "))
+        for clause in summarize_fairness(system).split("; "):
+            if not is_short:
+                lines.append(_explain_fairness(clause))
+            elif not clause.startswith("weak fairness of "):
+                lines.append(clause)
     return list(filter(None, lines))
 
 
 def _rules_of_protocol(
-    check: Check, system: System, findings: Sequence[Finding], *, is_single: bool
+    check: Check, system: System, findings: Sequence[Finding], *, is_short: bool
 ) -> list[str]:
     rules, codes = [], {finding.code for finding in findings}
     if system.has_handlers(Occasion.TIMEOUT) and not check.timing and system.timeouts is not Timeouts.EARLY:
         if system.timeouts is Timeouts.NEVER:
             rules.append(system.timeout_conditions)
-        elif is_single:
+        else:
             which = "other timeouts" if system.faults.premature else "timeouts"
-            rules.append(f"{which} fire only when nothing else can happen")
+            when = "outlast message delays" if is_short else "fire only when nothing else can happen"
+            rules.append(f"{which} {when}")
             if TIMEOUTS_BOUNDED.code in codes:
                 rules[-1] += ", at most 2 at once"
                 codes.remove(TIMEOUTS_BOUNDED.code)
@@ -78,13 +83,19 @@ def _rules_of_protocol(
     if system.networks != {Network.BAG} and system.networks.isdisjoint(_FAULTY_NETWORKS):
         rules.append(system.network_conditions)
     if system.copies is not None or COPY_WITHHELD.code in codes:
-        rules.append(_describe_copies(system) + (", searched only in part" if FEWER_COPIES in codes else ""))
+        rules.append(
+            _describe_copies(system, is_short) + (", searched only in part" if FEWER_COPIES in codes else "")
+        )
     return rules
 
 
-def _describe_copies(system: System) -> str:
+def _describe_copies(system: System, is_short: bool) -> str:
     if system.merges_copies or system.copy_bound == 1:
-        return "a message is not resent while it is still in flight"
+        return (
+            "no resend of a message in flight"
+            if is_short
+            else "a message is not resent while it is still in flight"
+        )
     return f"at most {system.copy_bound} copies of a resent message are in flight"
 
 
@@ -100,7 +111,7 @@ def _explain_fairness(clause: str) -> str:
 
 def describe_scope(check: Check, findings: Sequence[Finding], faults: str = "") -> list[str]:
     """Return the heading, and the restrictions on all promises."""
-    restrictions = describe_restrictions(check, findings, check.properties, is_single=bool(faults))
+    restrictions = describe_restrictions(check, findings, check.properties)
     return [describe_heading(check, faults), *restrictions]
 
 

@@ -43,7 +43,7 @@ def test_a_bug_has_the_explanation_and_the_run_page_of_a_single_check(everyway, 
     automatic = explanation("--within", "100s", "--report", page)
     assert automatic == explanation("--duplicates", 1)
     assert "avoidable" in automatic
-    assert '<iframe srcdoc="<!doctype html>' in page.read_text(encoding="utf-8")
+    assert '<nav id="promises"' in page.read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
@@ -54,10 +54,10 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     assert "known limit: broken by 1 duplicate, 4 steps:" in result.stdout
     assert "the model declares that its promises need not survive duplicates\n" in result.stdout
     assert " ".join(result.stdout.split()).endswith(
-        '1 duplicate breaks "no money from nowhere", as the model declares. No other violation found.'
+        '1 duplicate breaks "no money from nowhere", as the model declares.'
     )
     assert "transfer.py --variant careful --duplicates 1 -p no-money-from-nowhere" in " ".join(
-        result.stdout.replace("'", "").split()
+        result.stdout.replace("'", "").replace("\\\n", "").split()
     )
     assert result.stdout.isascii()
 
@@ -81,7 +81,7 @@ def test_combinations_are_listed_only_with_verbose(everyway, transfer):
     assert table in plain
     assert table in verbose
     assert ("covered up to" in plain, "covered up to" in verbose) == (False, True)
-    assert "not tried one-way link failures, lost disks: add --climb --cuts 1 --wipes 1" in plain
+    assert "not tried one-way link failures, lost disks: add --climb --cuts 1 --wipes 1" in verbose
 
 
 @pytest.mark.slow
@@ -141,7 +141,7 @@ def test_the_page_has_the_table_above_the_run_page(everyway, transfer, tmp_path)
     result = everyway("check", transfer, "--within", "100s", "--report", page)
     assert "frontier.html: open it in a browser" in " ".join(result.stdout.split())
     written = page.read_text(encoding="utf-8")
-    table, _ = written.split("<iframe ")
+    table, _ = written.split('<nav id="promises"')
     assert '✗ no money from nowhere</th>\n<td class="">any</td>\n<td class="bad">fails at 1</td>' in table
 
 
@@ -360,7 +360,7 @@ def test_too_many_nodes_for_partitions_leave_only_that_column_undecided(everyway
     assert everyway("check", *options, "up").stdout.endswith('Bug found: 1 crash breaks "up".\n')
     text = " ".join(everyway("check", *options, "true").stdout.split())
     assert "undecided partitions: 17 nodes of crowd may be cut off, but the limit is 16." in text
-    assert text.endswith('Undecided under partitions: "true". No bug found.')
+    assert text.endswith("Partly checked: no bug found, but partitions are undecided.")
 
 
 class Forbidding(accounts.Transfer):

@@ -61,15 +61,15 @@ def test_an_option_does_not_hide_that_2pc_blocks(everyway, options, kept):
     result = everyway("check", "2pc", *options.split())
     lines = result.stdout.replace("\\\n", "").splitlines()
     assert result.exit_code == 0
-    assert "! non-blocking: holds without faults, but 1 crash breaks it, as declared" in lines
+    assert result.stdout.count("1 crash") == 1
     assert "! non-blocking: violated by 1 crash in " in result.stdout
-    assert lines[-3] == '1 crash breaks "non-blocking", as the model declares. To check and draw it:'
+    assert lines[-3] == "The model declares this limit. To check and draw it:"
     assert lines[-1] == f"To try all faults: everyway check 2pc{kept}"
 
 
 def test_a_wrong_repair_names_the_option_that_refutes_it(everyway):
     arguments = ("check", f"{__file__}:Payment", "--most", 2)
-    result = everyway(*arguments)
+    result = everyway(*arguments, "--quiet")
     assert "\n! once: holds without faults, but 1 duplicate breaks it: add --duplicates 1\n" in result.stdout
     assert (result.exit_code, everyway(*arguments, "--duplicates", 1).exit_code) == (0, 1)
 
@@ -83,13 +83,13 @@ def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everywa
     assert "\n✓ once\n1 holds without faults" in answer
     assert "! once: violated by 1 duplicate in 3 steps" in warning
     assert "✗" not in result.stdout
-    assert verdict == '1 duplicate breaks "once". To check and draw it:'
+    assert verdict == "To check and draw it:"
     assert everyway(*shlex.split(command.removeprefix("everyway"))).exit_code == 1
     assert (tmp_path / "run.svg").exists()
 
 
 def test_a_search_that_its_depth_has_cut_is_sampled_too(everyway):
-    result = everyway("check", f"{__file__}:Payment", "--max-depth", 0)
+    result = everyway("check", f"{__file__}:Payment", "--max-depth", 0, "--quiet")
     assert result.exit_code == 3
     assert "! once: undecided without faults, but 1 duplicate breaks it: add --duplicates 1" in result.stdout
     assert "? once: no violation within 0 steps" in result.stdout

@@ -42,7 +42,7 @@ def test_the_table_is_printed_once_and_before_larger_sizes_are_searched(everyway
     monkeypatch.setattr("everyway.automatic.frontier.planning.stages.sizes._raise_while_growing", next_stage)
     before, after = report(everyway, "several").split("the next stage")
     assert (before.count("✓ several"), after.count("several")) == (1, 0)
-    assert before.endswith("Now looking for bugs in mixed faults and larger sizes (--quick skips this) ...\n")
+    assert "Now looking" not in before
     assert after.endswith("\nNo bug found.\n")
 
 
@@ -55,7 +55,7 @@ def test_a_later_bug_corrects_its_row(everyway):
 
 
 def test_a_bug_without_faults_has_no_table(everyway):
-    assert "How many faults" not in report(everyway, "alone", "several")
+    assert "Faults survived" not in report(everyway, "alone", "several")
 
 
 @pytest.mark.slow
@@ -63,12 +63,13 @@ def test_a_bug_without_faults_has_no_table(everyway):
     ("promise", "is_drawn", "limit"),
     [("all up", True, "1 crash breaks"), ("majority up", False, "2 crashes break")],
 )
-def test_a_known_limit_has_no_run_if_most_nodes_are_down(everyway, promise, is_drawn, limit):
+def test_a_known_limit_of_the_library_has_no_run_if_most_nodes_are_down(
+    everyway, monkeypatch, promise, is_drawn, limit
+):
+    monkeypatch.setattr("everyway.cli.frontier_summary.is_built_in", lambda _: True)
     text = report(everyway, promise)
     assert (f"! {promise}: violated by" in text) == is_drawn
-    assert " ".join(text.split()).endswith(
-        f'{limit} "{promise}", as the model declares. No other violation found.'
-    )
+    assert " ".join(text.split()).endswith(f'{limit} "{promise}", as the model declares.')
 
 
 class Fragile(Protocol):
@@ -83,6 +84,4 @@ class Fragile(Protocol):
 
 def test_the_ending_names_only_the_smallest_declared_limit(everyway):
     text = everyway("check", f"{__file__}:Fragile", "--on", 1, "--quick").stdout
-    assert " ".join(text.split()).endswith(
-        '1 partition breaks "whole", as the model declares. No other violation found.'
-    )
+    assert " ".join(text.split()).endswith('1 partition breaks "whole", as the model declares.')

@@ -82,7 +82,7 @@ def test_every_output_has_the_same_run_and_mark(everyway, tmp_path, monkeypatch,
     ]
     terminal = everyway(*command)
     assert terminal.exit_code == row.exit_code, terminal.output
-    marked = re.findall(r"^([✗!?✓]) ([^:\n]+)", terminal.stdout, re.MULTILINE)
+    marked = re.findall(r"^([✗!?✓]) ([^:\n]+?)(?::|  |$)", terminal.stdout, re.MULTILINE)
     assert marked[0] == (row.mark, row.promise)
     assert ("✗" in dict(marked)) == (row.exit_code == 1)
 
@@ -115,7 +115,7 @@ def test_every_output_has_the_same_run_and_mark(everyway, tmp_path, monkeypatch,
 @pytest.mark.slow
 def test_a_run_that_the_model_excludes_does_not_hide_the_advice_on_a_dead_majority(everyway):
     text = " ".join(everyway("check", f"{DELIVERIES}:Quorum", "--on=1", "--max-work=10").stdout.split())
-    assert 'if "finishes" need not hold with 2 nodes down' in text
+    assert 'assume("finishes", crashes=1)' in text
     assert text.endswith('Bug found: 2 crashes break "finishes" if A and B never restart.')
 
 

@@ -28,7 +28,7 @@ def test_the_report_of_a_simulation(everyway):
         "          fault rate 0.1\n"
         "          a violating walk is shrunk; a shorter schedule may exist, and\n"
         "          `everyway check` would find it\n"
-        "1 violated (non-blocking), 3 undecided, 1 holds with crashes ≤ 1 (287 states,\n0.1 s)\n"
+        "1 violated (non-blocking), 3 undecided, 1 holds with crashes ≤ 1 (287 states)\n"
     )
     verbose = everyway("simulate", "2pc", "--crashes", "1", "--walks", "500", "-qv").stdout
     assert "walked    500 walks, 3,175 steps, the longest 8\n" in verbose

@@ -68,7 +68,7 @@ def test_a_report_and_its_picture_name_the_variant_as_it_was_typed(everyway, tmp
         ("check 2pc --format json", "its own option: --json"),
         ("check 2pc -o run.svg", "--diagram run.svg"),
         ("check 2pc -n 3", "set by its parameters. Parameters of this model: --participants"),
-        ("check 2pc --timeouts 1", "use --premature 1"),
+        ("check 2pc --timeouts 1 --premature 2", "means --premature 1"),
         ("check 2pc --early-timeouts 1", "Did you mean '--premature'?"),
         ("check 2pc --diagram run.html", "--report run.html"),
     ],
@@ -77,3 +77,8 @@ def test_a_natural_guess_gets_a_hint(everyway, typed, hint):
     complaint = everyway.complaint(*typed.split())
     assert hint in complaint
     assert "--inquiries" not in complaint  # deprecated
+
+
+def test_a_number_of_timeouts_means_early_ones(everyway):
+    outputs = [everyway("check", "2pc", option, 1, "--brief") for option in ("--timeouts", "--premature")]
+    assert [(one.exit_code, one.stdout) for one in outputs] == [(0, outputs[1].stdout)] * 2

@@ -219,7 +219,7 @@ def test_a_run_that_stops_marks_the_branch_that_sends_nothing():
         (3, "leader takes a branch that sends nothing."),
     ]
     assert list(map(str, trace.steps[2].deciding)) == ["self.attempt > 0 is false: 0 > 0"]
-    assert "3 steps: “Leader finishes” never becomes true" in describe_violation(leader_finishes, trace)
+    assert "3 steps: it never becomes true" in describe_violation(leader_finishes, trace)
 
 
 @frozen

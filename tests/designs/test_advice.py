@@ -40,7 +40,6 @@ NO_FAULTS = "check --crashes 0"
 ONE_RESTART = "check --crashes 1 --restarts 1"
 FAIR_RESTARTS = 'fairness = Fairness(restarts="weak")'
 NO_PARTITIONS = "assumes = (assume(partitions=0),)"
-EXCUSED = r'eventually_always(lambda world: done(world) or world.up.count(False) >= \1, name="done")'
 STAYS_DOWN = "A node that stays down is then no longer checked"
 ADD_OPTIONS, ADD_LINE = Use(options=r"\1"), Use(body=r"\1")
 
@@ -49,17 +48,17 @@ REPAIRS = [
         "fair restarts in plain check",
         "advised/job",
         Use(PLAIN),
-        r"declare that: (fairness = Fairness\(.*?\))\.",
+        r"declare: (fairness = Fairness\(.*?\))",
         ADD_LINE,
-        waived=STAYS_DOWN,
+        waived="only runs where nodes restart",
     ),
     Advice(
         "fair heals in plain check",
         "pairs/shard_handover",
         Use(PLAIN, body="fairness = Fairness()\nassumes = (assume(crashes=0, losses=0),)"),
-        r"declare that: (fairness = Fairness\(.*?\))\.",
+        r"declare: (fairness = Fairness\(.*?\))",
         ADD_LINE,
-        waived="A partition that lasts is then no longer checked",
+        waived="only runs where partitions heal",
         is_long=True,
     ),
     Advice(
@@ -115,9 +114,10 @@ REPAIRS = [
         "a majority is down",
         "advised/job",
         Use(PLAIN),
-        r"need not hold with (2) nodes down, see",
-        Use(edits=(("eventually, ", "eventually_always, "), ("eventually(done)", EXCUSED))),
-        pair=("RightWithSpare", "WrongAfterRestarts"),
+        r"add to `assumes`: (assume\(.*?\))",
+        Use(body=r"assumes = (\1,)"),
+        waived="2 or more crashes, even with restarts",
+        pair=("RightWithSpare", "WrongWithSpare"),
         is_long=True,
     ),
     Advice(
@@ -440,7 +440,7 @@ FAULTS = [
     Advice(
         "one fault breaks it",
         RETRY,
-        Use("check --network bag", body=ONLY_LOSSES),
+        Use("check --network bag --quiet", body=ONLY_LOSSES),
         r"breaks it: add (--\w+ 1)",
         ADD_OPTIONS,
     ),
@@ -485,7 +485,7 @@ FAULTS = [
     Advice(
         "further kinds of faults",
         "advised/job",
-        Use(PLAIN, body=FAIR_RESTARTS),
+        Use(f"{PLAIN} -v", body=FAIR_RESTARTS),
         r"add (--climb(?: --\w+ 1)+)",
         ADD_OPTIONS,
         is_long=True,
@@ -615,7 +615,7 @@ def test_after_the_advice_only_the_wrong_design_fails(advice, tmp_path, monkeypa
         code, output = run(advice.design, member, use, tmp_path)
         assert code == expected, f"{member}, {use}:\n{output}"
         # The automatic search also exits with 0 if its budget ends before it has decided.
-        assert expected == VIOLATED or "Undecided" not in output, output
+        assert expected == VIOLATED or "Partly checked" not in output, output
 
 
 WITHHELD = {
@@ -626,11 +626,11 @@ WITHHELD = {
         "violated with",
         "assume(",
     ),
-    "assume that a majority never crashes": (
+    "assume that a majority never crashes, despite a bug in recovery": (
         "advised/job",
-        "RightWithSpare",
+        "WrongAfterRestarts",
         Use(PLAIN),
-        "need not hold with 2 nodes down",
+        "even if crashed nodes restart",
         "assume(",
     ),
     "stagger the timeouts": (
@@ -683,7 +683,7 @@ WITHHELD = {
     "add a fault that the model assumes away": (
         RETRY,
         "Right",
-        Use("check --network bag", body=ONLY_LOSSES),
+        Use("check --network bag --quiet", body=ONLY_LOSSES),
         "breaks it, as declared",
         ": add",
     ),

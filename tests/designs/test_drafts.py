@@ -80,14 +80,14 @@ def test_plain_check_shows_the_bug_or_states_its_bound(name, version):
     report, draft = json.loads(text), DRAFTS[name]
     assert code == exit_code(name, version), text
     if version == "Wrong":
-        assert report["verdict"].startswith("Bug found" if "BREAKS" in draft else "Undecided")
+        assert report["verdict"].startswith("Bug found" if "BREAKS" in draft else "Probable bug")
         assert draft.get("BREAKS", draft.get("STALLS")) in report["verdict"]
         recheck = shlex.split(report["recheck"])[1:]
         assert CliRunner().invoke(app, recheck, catch_exceptions=False).exit_code == code, recheck
     elif "UNFOLLOWED" in draft:
-        assert report["verdict"].startswith("Undecided beyond the bound")
+        assert report["verdict"].startswith("Partly checked")
     else:
-        assert "Undecided" not in report["verdict"]
+        assert report["verdict"].startswith("No bug found")
 
 
 @pytest.mark.parametrize(("name", "version"), CASES)

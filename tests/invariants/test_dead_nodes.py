@@ -48,9 +48,10 @@ def search(model, promise):
 
 
 @pytest.mark.parametrize("kind", [eventually, recoverable])
-def test_a_dead_majority_is_excused_in_the_promise_and_not_by_an_assumption(kind):
+def test_a_dead_majority_gets_the_assumption_and_what_it_waives(kind):
     assert list(advise_on_repairs(search(Pair, kind(job_is_done)))) == [
-        'if "job is done" need not hold with 2 nodes down, see "Crashes and partitions" in `everyway learn liveness`'
+        "to excuse 2 or more crashes, even with restarts, add to `assumes`:",
+        'assume("job is done", crashes=1)',
     ]
 
 
@@ -87,7 +88,7 @@ class Boss(Node):
 @pytest.mark.parametrize("kind", [eventually, recoverable])
 @pytest.mark.parametrize(
     ("workers", "line"),
-    [("A", 'Fairness(restarts="weak")'), ("AB", "need not hold with 2 nodes down")],
+    [("A", 'Fairness(restarts="weak")'), ("AB", 'assume("done", crashes=1)')],
 )
 def test_the_promise_need_not_read_the_dead_nodes(kind, workers, line):
     class Office(Protocol):
@@ -97,7 +98,7 @@ def test_the_promise_need_not_read_the_dead_nodes(kind, workers, line):
             return {"boss": Boss(), **dict.fromkeys(workers, Reporter())}
 
     promise = kind(lambda world: world["boss"].is_done or not world.is_up("boss"), name="done")
-    [advice] = advise_on_repairs(search(Office, promise))
+    [_, advice] = advise_on_repairs(search(Office, promise))
     assert line in advice
 
 

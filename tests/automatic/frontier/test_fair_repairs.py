@@ -150,12 +150,15 @@ def test_the_second_search_uses_the_tables_of_the_first():
         assert (has_searched, count_tables()) == (True, (False, tables))
 
 
-def test_a_declared_limit_does_not_hide_the_run_with_a_restart():
-    result = CliRunner().invoke(app, ["check", f"{__file__}:Limited", "--quick", "--on=1", "--max-work=1"])
+def test_a_declared_limit_does_not_hide_the_run_with_a_restart(monkeypatch):
+    monkeypatch.setattr("everyway.cli.automatic_search.strength", lambda *_, **__: None)
+    result = CliRunner().invoke(
+        app, ["check", f"{__file__}:Limited", "--quick", "--on=1", "--max-work=1", "-v"]
+    )
     text = " ".join(result.stdout.split())
     assert result.exit_code == 0, text
     assert "! ends: violated by 1 crash with restart" in text
-    assert text.endswith('as the model declares. A declared limit of "ends" remains if the nodes restart.')
+    assert text.endswith("as the model declares.")
 
 
 class WithoutRestarts(Wrong):
@@ -176,16 +179,15 @@ def test_a_known_limit_has_its_own_mark_whatever_the_outcome_of_its_promise(outc
     assert (reason in [line.text for line in results]) == (outcome is Outcome.UNKNOWN)
 
 
-def test_one_line_of_advice_names_each_promise_and_keeps_the_declared_fairness():
+def test_one_edit_serves_all_promises_and_keeps_the_declared_fairness():
     class Strong(Right):
         fairness = Fairness(choices="strong")
 
-    [advice] = advise_on_repairs(search(Strong, eventually(ends), recoverable(ends, name="can end")))
-    assert advice == (
-        'for "ends" and "can end": if crashed nodes restart and partitions heal, declare that: fairness = '
-        'Fairness(choices="strong", restarts="weak", heals="weak"). Faults that last for ever are then no longer '
-        "checked"
-    )
+    advice = advise_on_repairs(search(Strong, eventually(ends), recoverable(ends, name="can end")))
+    assert list(advice) == [
+        "to check only runs where nodes restart and partitions heal, declare:",
+        'fairness = Fairness(choices="strong", restarts="weak", heals="weak")',
+    ]
 
 
 @pytest.mark.parametrize("assumptions", [(), (assume("recovery", crashes=0),)])
@@ -304,6 +306,4 @@ class Fragile(Right):
 
 
 def test_the_verdict_names_a_bug_in_the_second_recovery():
-    assert describe_outcome(search(Fragile)).endswith(
-        '2 crashes with restart break "ends". Also, 1 crash breaks it, unless P restarts.'
-    )
+    assert describe_outcome(search(Fragile)).endswith('2 crashes with restart break "ends".')

@@ -10,7 +10,7 @@ from everyway import Message, Node, Outcome, Protocol, always, check, choice, cl
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier.planning import sample_limits
 from everyway.language.semantics.livelocks import BottomComponents
-from everyway.reports.frontier_wording import untried_faults
+from everyway.reports.frontier_wording import skipped_searches
 
 
 class Tick(Message): ...
@@ -134,6 +134,6 @@ def test_a_bug_at_the_end_of_a_long_run_is_found(monkeypatch):
 def test_the_faults_that_the_budget_left_out_are_named():
     found = search(draft(Counter(1)), always(lambda world: world["clock"].count < 2, name="low"), 0.01)
     assert found.outcome is Outcome.HOLDS
-    assert next(untried_faults(found)) == (
+    assert next(skipped_searches(found)) == (
         "losses, duplicates, crashes, restarts, partitions and early timeouts: the search ended first"
     )

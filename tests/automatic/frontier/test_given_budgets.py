@@ -21,7 +21,7 @@ from everyway import (
 )
 from everyway.api.frontier import trace_of
 from everyway.reports.frontier_table import cell
-from everyway.reports.frontier_wording import deciding_commands, describe_standing, untried_faults
+from everyway.reports.frontier_wording import deciding_commands, describe_standing, skipped_searches
 
 
 class Ping(Message): ...
@@ -72,7 +72,7 @@ def test_cuts_and_wipes_add_columns_to_the_usual_search():
     found = search(was_sent, {"wipes": 0}, cuts=1, wipes=1)
     assert (found.outcome, breaks(found)) == (Outcome.HOLDS, [("1 wipe", False)])
     assert cell(found["was sent"], "losses").text == "any"
-    assert [*deciding_commands(found, ["pings"]), *untried_faults(found)] == []
+    assert [*deciding_commands(found, ["pings"]), *skipped_searches(found)] == []
 
 
 def test_a_given_budget_above_the_sampled_levels_is_checked():
@@ -102,7 +102,7 @@ def test_an_unreached_goal_is_a_bug_also_outside_the_assumptions():
 def test_a_start_outside_the_assumptions_is_reported_with_a_command_within_them():
     found = search(once, {"duplicates": 0}, losses=1, duplicates=1, cuts=1, wipes=1)
     assert (found.outcome, breaks(found)) == (Outcome.VIOLATED, [("1 duplicate", True)])
-    assert list(untried_faults(found)) == [
+    assert list(skipped_searches(found)) == [
         "the assumed faults (duplicates ≤ 0): the search started above them, and may have missed a bug",
     ]
     assert list(deciding_commands(found, ["pings"])) == [

@@ -7,7 +7,7 @@ from attrs import frozen
 
 from everyway import Node, Outcome, Protocol, UsageError, always, climb, parameter, possible
 from everyway.reports.frontier_table import cell, columns
-from everyway.reports.frontier_wording import untried_faults
+from everyway.reports.frontier_wording import skipped_by_quick
 
 
 @frozen
@@ -49,8 +49,8 @@ def test_it_says_that_it_has_left_out_larger_sizes(max_work):
     found = search(Group(), quick=True, max_work=max_work)
     assert found.outcome is Outcome.HOLDS
     assert (
-        next(untried_faults(found))
-        == "larger parameters, longer runs, more mixed faults; to try them, leave out --quick"
+        next(skipped_by_quick(found))
+        == "larger parameters, longer runs, more mixed faults: leave out --quick"
     )
 
 

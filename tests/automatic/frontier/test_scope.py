@@ -110,8 +110,7 @@ def test_a_promise_with_undecided_faults_is_marked_and_fails_a_strict_search(cap
     limited = "only without losses, duplicates, crashes, partitions and early timeouts"
     assert (exit_code(found), describe_outcome(found)) == (
         0,
-        "Undecided under losses, duplicates, crashes, restarts, partitions and early timeouts: "
-        '"bounded". No bug found.',
+        "Partly checked: no bug found, but 6 kinds of faults are undecided.",
     )
     assert as_json(found)["promises"][0]["undecided_faults"] == list(found.kinds)
     assert f"known to hold {limited}" in frontier_page(found)
@@ -214,4 +213,4 @@ def test_the_undecided_faults_of_the_json_are_the_open_cells():
     [promise] = as_json(found)["promises"]
     assert promise["by_fault"]["crashes"]["is_excluded"]
     assert promise["undecided_faults"] == ["losses", "duplicates", "restarts", "partitions", "premature"]
-    assert "crashes" not in describe_outcome(found)
+    assert "5 kinds of faults are undecided" in describe_outcome(found)

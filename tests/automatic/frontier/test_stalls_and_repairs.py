@@ -94,18 +94,21 @@ def test_the_run_of_a_stall_takes_the_restart_that_is_fair():
 
 def test_plain_check_says_that_a_heal_ends_the_stall_and_still_decides_restarts():
     found = search(Right, fairness=Fairness(restarts="weak"))
-    assert describe_outcome(found) == 'Undecided: 1 partition may break "ends", unless the network heals.'
+    assert (
+        describe_outcome(found) == 'Probable bug: "ends" stalls after 1 partition, unless the network heals.'
+    )
     [(footnote, _)] = footnotes(found["ends"], ["partitions"])
     assert footnote.startswith(("if partitions heal: ok to", "if partitions heal: survives"))
     assert cell(found["ends"], "restarts").number > 0
-    [advice] = advise_on_repairs(found)
+    [_, advice] = advise_on_repairs(found)
     assert 'fairness = Fairness(restarts="weak", heals="weak")' in advice
 
 
 def test_a_node_that_stays_down_hides_no_stall(monkeypatch):
     found = {model: search(model) for model in (Right, Wrong)}
-    assert "may break" not in describe_outcome(found[Right])
-    assert describe_outcome(found[Wrong]).startswith('1 lost message may break "ends"')
+    assert "stalls" not in describe_outcome(found[Right])
+    assert describe_outcome(found[Wrong]).endswith("; it also stalls after 1 lost message.")
+    assert cell(found[Wrong]["ends"], "losses").text == "stalls at 1"
     monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: found[type(model)])
     comparison = compare(Right(), Wrong(), within="10m")
     assert [(one.promise, one.breaker, one.is_stall) for one in comparison.differences] == [("ends", 1, True)]

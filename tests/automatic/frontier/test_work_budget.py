@@ -160,7 +160,7 @@ def test_a_handler_that_never_returns_hits_the_safety_limit(monkeypatch, workers
     monkeypatch.setattr(work, "CHECK_SECONDS_PER_WORK", 0)
     found = search(Hanging(), 1000, workers)
     assert (found.outcome, found.ended_by) == (Outcome.UNKNOWN, Ending.SLOW_MODEL)
-    assert "Some checks were too slow, and ran out of time" in describe_outcome(found)
+    assert "some checks were too slow, and ran out of time" in describe_outcome(found)
 
 
 @pytest.mark.parametrize(("slow", "goes_on"), [({3}, True), ({3, 4}, False)])

@@ -20,7 +20,7 @@ from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
-from everyway.explorer.verdict import Outcome, Verdict, Waits
+from everyway.explorer.verdict import TOO_MANY_WAITS, Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.boundary import parts_of
@@ -77,9 +77,28 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         boundary_note="" if weakest is None else weakest.why,
         waits=Waits.ENDED if weakest is None else weakest.waits,
         stalls=_stalls(evidence, prop.name),
+        doubts=_doubts(evidence, prop),
         wider=_wider_bound(evidence, extent, prop.name),
         further_stall=_further_stall(evidence, prop.name) if outcome is Outcome.VIOLATED else None,
     )
+
+
+def _doubts(evidence: Evidence, prop: Property) -> tuple[tuple[Combination, str], ...]:
+    """Return ``Standing.doubts``. An open cell has its own reason, and a search that was only too large is no doubt."""
+    if prop.kind is PropertyKind.POSSIBLE:
+        return ()
+    notes = evidence.boundary_notes.get(prop.name, {})
+    fewest: dict[str, Combination] = {}
+    for config in sorted(notes, key=lambda config: (_distance(evidence, config), config[::-1])):
+        note = notes[config]
+        if note.waits not in (Waits.UNFOLLOWED, Waits.STARVED) or evidence.is_broken(prop.name, config):
+            continue
+        is_beyond_cell = not (
+            evidence.space.has_at_most_one_fault(config) or evidence.is_held(prop.name, config)
+        )
+        if note.is_partial or (is_beyond_cell and note.why != TOO_MANY_WAITS):
+            fewest.setdefault(note.why, combination(evidence, config))
+    return tuple((faults, why) for why, faults in fewest.items())
 
 
 def _wider_bound(evidence: Evidence, extent: Extent, name: str) -> WiderBound | None:

@@ -353,7 +353,7 @@ def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
     with printing_report(report, ReportOptions()):
         pass
     lines = capsys.readouterr().out.splitlines()
-    assert "~ ends: the waits that leave the bound were too many to follow" in lines
+    assert "~ ends: some runs still wait at the bound, perhaps for ever" in lines
     assert lines[-1].startswith("1 partly decided")
 
 
@@ -367,11 +367,14 @@ def test_the_automatic_search_begins_its_verdict_with_a_partial_pass(monkeypatch
     allow_bounds_up_to(monkeypatch, 8)
     found = climb(Job(), bound="n=4", quick=True, max_work=1, workers=1)
     assert (found.outcome, mark_of(found, found["ends"])[0]) == (Outcome.HOLDS, "~")
-    assert describe_outcome(found) == 'Undecided beyond the bound: "ends". No bug found while n ≤ 4.'
+    assert (
+        describe_outcome(found)
+        == 'Partly checked: no bug found while n ≤ 4, but "ends" is undecided beyond the bound.'
+    )
     assert evolve(found, is_strict=True).outcome is Outcome.VIOLATED
     with printing_frontier(found, ReportOptions(), ["job.py"]):
         pass
-    assert capsys.readouterr().out.count("set a smaller --bound") == 1
+    assert capsys.readouterr().out.count("for ever") == 1
 
 
 def test_a_combined_promise_gets_the_worst_result_of_its_goals():

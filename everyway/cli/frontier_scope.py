@@ -1,0 +1,104 @@
+"""The scope of an automatic search for the terminal: what its passes assume, and what it has left out.
+
+The default report has only what can hide a bug in this model. ``-v`` adds the rules that are the same for every model.
+"""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterator
+
+from everyway.automatic.frontier.frontier import Frontier, Standing
+from everyway.explorer import Outcome, Waits
+from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
+from everyway.explorer.verdict import HEAL_SCOPE
+from everyway.invariants.machinery.property import PropertyKind
+from everyway.reports.frontier_table import rows
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import (
+    also_tried,
+    describe_design,
+    exempt_nodes,
+    extent_sections,
+    impossible_faults,
+    occurring_faults,
+    skipped_by_quick,
+    skipped_searches,
+    untried_faults,
+)
+from everyway.reports.scope import describe_restrictions, other_assumptions
+
+MAX_LINES = 3
+TEXT_WIDTH = 68
+"""The room beside the longest label, in 80 columns."""
+_SHORT_REPAIRS = {
+    "every crashed node eventually restarts": "nodes restart",
+    "every partition eventually heals": "partitions heal",
+}
+
+
+def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: bool) -> dict[str, list[str]]:
+    """Return the lines of the scope, by label."""
+    assumptions = list(_assumptions(frontier, is_bound_in_title=is_bound_in_title, is_verbose=is_verbose))
+    if is_verbose:
+        return {
+            **extent_sections(frontier),
+            "not tried": [
+                *skipped_searches(frontier),
+                *skipped_by_quick(frontier),
+                *untried_faults(frontier),
+            ],
+            "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
+            "assumes": [*describe_design(frontier), *assumptions],
+        }
+    sections = {
+        "assumes": ["; ".join(assumptions)] if assumptions else [],
+        "not tried": list(skipped_searches(frontier)),
+    }
+    if frontier.mistakes:
+        return sections
+    # An exempt node is usually also the reason why some faults cannot occur.
+    sections["faults"] = list(exempt_nodes(frontier)) or impossible_faults(frontier)
+    if not rows(frontier):  # the line of each promise says that it holds without faults
+        sections["covered"] = [line for line in extent_sections(frontier)["covered"] if line != "no faults"]
+    # An assumption is never cut. The reminder of --quick and the further checks make room for it.
+    used = sum(len(textwrap.wrap(line, TEXT_WIDTH)) for lines in sections.values() for line in lines)
+    if used < MAX_LINES and not frontier.unconfirmed:
+        sections["not tried"] += skipped_by_quick(frontier)
+        sections["also tried"] = list(also_tried(frontier)) if rows(frontier) else []
+    return sections
+
+
+def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: bool) -> Iterator[str]:
+    """Yield the rules on which the passes rest, except those that the title or the ending states."""
+    ending = describe_outcome(frontier)
+    passed = [one.property for one in frontier.standings if is_verbose or _has_claim_about_all_runs(one)]
+    yield from describe_restrictions(frontier.check, frontier.findings, passed, is_short=not is_verbose)
+    reworded = [] if is_verbose else [FAIR_REPAIRS]
+    yield from other_assumptions(
+        [one for one in frontier.findings if one.code not in (SEARCH_BOUNDED, *reworded)]
+    )
+    if not is_verbose:
+        yield from _repairs(frontier)
+    if frontier.bound and not is_bound_in_title and f"while {frontier.bound}" not in ending:
+        yield str(frontier.bound)
+    if passed:
+        yield from (one for one in frontier.scope.exemptions(occurring_faults(frontier)) if one not in ending)
+
+
+def _has_claim_about_all_runs(standing: Standing) -> bool:
+    if standing.property.kind is PropertyKind.POSSIBLE:
+        return standing.outcome is Outcome.VIOLATED
+    return standing.outcome is Outcome.HOLDS or bool(standing.survived)
+
+
+def _repairs(frontier: Frontier) -> list[str]:
+    """Return the restarts and heals on which progress relies. A limit on when a partition heals replaces the rule."""
+    texts = [finding.text for finding in frontier.findings if finding.code == FAIR_REPAIRS]
+    clauses = [_SHORT_REPAIRS.get(clause, clause) for text in texts for clause in text.split(", and ")]
+    repaired = [standing.with_repairs for standing in frontier.standings if standing.with_repairs is not None]
+    notes = [one.boundary_note for one in (*frontier.standings, *repaired) if one.waits is Waits.LEVEL]
+    limits = [note[note.index(HEAL_SCOPE) :] for note in notes if HEAL_SCOPE in note]
+    if limits and "partitions heal" in clauses:
+        clauses.remove("partitions heal")
+    return list(dict.fromkeys([*clauses, *limits]))
