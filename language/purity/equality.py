@@ -90,7 +90,8 @@ class SeenValues:
         if earlier != value or not _differ_in_order(earlier, value) or _difference_in_items(earlier, value):
             return False
         # A converter reads the value without naming the field, and the library's handlers are not analysed.
-        if attrs.fields_dict(kind)[name].converter not in (None, type(value)):
+        converter: object = attrs.fields_dict(kind)[name].converter
+        if converter not in (None, type(value)):
             return False
         if any(base.__module__.startswith("everyway.models.") for base in kind.__mro__):
             return False
@@ -230,7 +231,7 @@ def may_hide_order(kind: Any) -> bool:
 
 def _differ_in_order(one: Any, other: Any) -> bool:
     kind: Any = type(one)
-    return kind is type(other) and may_hide_order(kind) and list(one) != list(other)
+    return may_hide_order(kind) and kind is type(other) and list(one) != list(other)
 
 
 def _attributes(value: Any) -> Iterable[str]:

@@ -127,8 +127,9 @@ class _Uses:
                 return True
             case ast.BinOp(op=ast.BitOr()) | ast.BoolOp() | ast.IfExp():
                 return self._is_safe_mapping(parent)
-            case ast.Dict(keys, values) if (None, mapping) in zip(keys, values, strict=True):
-                return self._is_safe_mapping(parent)
+            case ast.Dict(keys, values):
+                unpacked = [value for key, value in zip(keys, values, strict=True) if key is None]
+                return mapping in unpacked and self._is_safe_mapping(parent)
             case ast.Call(callee, [_]) if self._resolve(callee) in (dict, self._field.mapping_class):
                 return self._is_safe_mapping(parent)
             case ast.Assign([ast.Name(variable)]):
