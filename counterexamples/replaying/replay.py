@@ -55,6 +55,7 @@ from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.semantics.runs import (
     follow,
     steps_for,
+    system_for_run,
 )
 from everyway.language.system import System
 from everyway.language.time.timing import Bounds, Timing
@@ -108,7 +109,7 @@ def replayed(
     Raises:
         ReplayError: if the schedule cannot be executed, or does not violate or witness the property.
     """
-    fresh = system.again() if isinstance(system, System) else system
+    fresh = fresh_system(system, schedule)
     run = _execute(fresh, schedule)
     trap = None
     if prop.kind is PropertyKind.RECOVERABLE:  # a trap is finite, so its look-ahead ends
@@ -123,6 +124,13 @@ def replayed(
 
         setbacks = find_setbacks(fresh, trace, goal, may_search=timing is None and trap is None)
     return annotated(fresh, trace, setbacks)
+
+
+def fresh_system(system: TransitionSystem, schedule: Schedule) -> TransitionSystem:
+    """Return the system in which to replay a schedule. A ``System`` is rebuilt, with empty caches."""
+    if not isinstance(system, System):
+        return system
+    return system_for_run(system.again(), (action for action, _ in schedule))
 
 
 def annotated(
@@ -300,7 +308,7 @@ def replayed_unfinished(
     times: tuple[Fraction, ...] | None = None,
 ) -> Trace:
     """Return the trace of the beginning of a run that does not reach a goal."""
-    fresh = system.again() if isinstance(system, System) else system
+    fresh = fresh_system(system, schedule)
     return annotated(fresh, unfinished_trace(fresh, goal, schedule, timing, times))
 
 

@@ -14,12 +14,11 @@ from everyway.counterexamples.runs.rounds import find_round, last_round
 from everyway.counterexamples.trace import Trace
 from everyway.counterexamples.wording.missed_goal import MissedGoal
 from everyway.counterexamples.wording.sentences import capitalized
-from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem, short_lookahead
 from everyway.support.naming import shorten_reason
 
-from .replay import Schedule, annotated, schedule_of, trapped_trace, unfinished_trace
+from .replay import Schedule, annotated, fresh_system, schedule_of, trapped_trace, unfinished_trace
 
 
 def replayed_stall(
@@ -37,7 +36,7 @@ def replayed_stall(
 
     If the run is known to repeat its last ``loop_steps``, these are the round.
     """
-    fresh = system.again() if isinstance(system, System) else system
+    fresh = fresh_system(system, schedule)
     trace = unfinished_trace(fresh, goal.atom, schedule, timing, times)
     if loop_steps:
         with short_lookahead(fresh):
@@ -57,7 +56,7 @@ def replayed_stall(
 
 def replayed_lockout(system: TransitionSystem, goal: MissedGoal, schedule: Schedule) -> Trace:
     """Return the trace of a run after which a goal is unreachable within the bound, continued by one round."""
-    fresh = system.again() if isinstance(system, System) else system
+    fresh = fresh_system(system, schedule)
     trace = trapped_trace(fresh, goal.atom, schedule)
     whole, length = continued(trace), len(trace.steps)
     run = schedule_of(whole)

@@ -33,7 +33,7 @@ from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
-from everyway.support.naming import shown, spaced
+from everyway.support.naming import enumerated, shown, spaced
 
 _TONE_PATTERNS = {
     "stop": re.compile(
@@ -334,6 +334,10 @@ def _with_timeout_reason(system: System, action: Action, before: World) -> Actio
     """Return the action. If a late timeout fires although messages are on their way, its note says why."""
     if system.fires_second(before, action):
         return evolve(action, note="timeout: simultaneous with the last one")
+    rule = system.numbered_cycles
+    if action.ignored_fields and rule is not None and (names := rule.ignored_in(before).names):
+        reason = f"other steps repeat for ever, ignoring {enumerated(names)}"
+        return evolve(action, note=f"{action.note or 'timeout: nothing arrives'}; {reason}")
     if (
         action.is_late
         and action.node not in system.clocked

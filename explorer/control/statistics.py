@@ -124,6 +124,8 @@ class Statistics:
     """For progress reports: whether the running search has found a violation, which is not yet confirmed."""
     violated: tuple[str, ...] = field(default=(), eq=False, repr=False, kw_only=True)
     """The promises of these violations."""
+    lookahead_expansions: int = field(default=0, eq=False, repr=False, kw_only=True)
+    """The states that the reference semantics has expanded to decide the late timeouts of the table engine."""
     waiting_timers: frozenset[Timer] = field(default=frozenset(), eq=False, repr=False)
     """After a complete search: the timers that are kept waiting until a run leaves the boundary. A check removes
     those whose waits end beyond it."""

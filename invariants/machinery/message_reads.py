@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -24,16 +24,22 @@ def messages_read(
     steps: Iterable[tuple[World, Action, World]] = (),
 ) -> MessageReads:
     """Return what the boundary, and some ``properties_to_evaluate``, read in some worlds and steps."""
-    reads = MessageReads()
-    recorder = Recorder(reads)
     predicates = [prop for prop in (*properties, boundary_atom(system)) if prop is not None]
+    return record_reads(predicates, worlds, steps).message_reads
+
+
+def record_reads(
+    predicates: Sequence[Property], worlds: Iterable[World], steps: Iterable[tuple[World, Action, World]]
+) -> Recorder:
+    """Evaluate some ``properties_to_evaluate`` in some worlds and steps, and return the recorder of their reads."""
+    recorder = Recorder()
     of_steps = [prop for prop in predicates if prop.kind is PropertyKind.EVERY_STEP]
     of_states = [prop for prop in predicates if prop.kind is not PropertyKind.EVERY_STEP]
     for world in worlds:
         recorder.ask(partial(_evaluate, of_states), [Parts.of(world)])
     for before, action, after in steps if of_steps else ():
         _evaluate(of_steps, recorder.watch(0, before), action, recorder.watch(1, after))
-    return reads
+    return recorder
 
 
 def _evaluate(properties: Iterable[Property], *arguments: World | Action) -> None:

@@ -11,6 +11,7 @@ too, so the rule is applied again to the graph that includes the released timeou
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property, lru_cache
@@ -67,26 +68,20 @@ class Expansion(NamedTuple):
     """The number of messages that only a repair or a fault can remove."""
 
 
-class RetryCycles:
-    """Decides which held timeouts are released, and caches the results.
+class ReleaseOrder(ABC):
+    """Releases starved timeouts in their order. A subclass finds the cycles in which they starve."""
 
-    Args:
-        expand: returns a world's part of the graph. No world has observers or a record of due timeouts.
-        on_limit: called with a timer that stays held in more than ``MAX_RETRY_CYCLE_WORLDS`` worlds.
-        on_pile_up: called with a timer that stays held while more than ``MAX_PILED_MESSAGES`` messages pile up.
-    """
-
-    def __init__(
-        self,
-        expand: Callable[[World], Expansion],
-        on_limit: Callable[[Timer], None],
-        on_pile_up: Callable[[Timer], None],
-    ) -> None:
+    def __init__(self, expand: Callable[[World], Expansion]) -> None:
         self._expand = lru_cache(MAX_CACHED_WORLDS)(expand)
-        self._on_limit = on_limit
-        self._on_pile_up = on_pile_up
-        self._known: defaultdict[HeldTimeout, dict[World, bool]] = defaultdict(dict)
-        """Whether each timeout starves in each world."""
+
+    @abstractmethod
+    def _starves(self, timeout: HeldTimeout, world: World) -> bool:
+        """Return whether a world is in a cycle in which no world ``_ends_wait``."""
+
+    @property
+    @abstractmethod
+    def _next_level(self) -> ReleaseOrder:
+        """The same rule for the graph of ``_expand_with_released``."""
 
     def released(self, world: World) -> set[Timer]:
         """Return the held timers that fire in a world."""
@@ -104,10 +99,6 @@ class RetryCycles:
         ]
         return first or starved
 
-    @cached_property
-    def _next_level(self) -> RetryCycles:
-        return RetryCycles(self._expand_with_released, self._on_limit, self._on_pile_up)
-
     def _expand_with_released(self, world: World) -> Expansion:
         steps, held, blocked = expansion = self._expand(world)
         if not held:
@@ -116,6 +107,38 @@ class RetryCycles:
         for timeout in self._first_starved(world):
             steps += held.pop(timeout)
         return Expansion(steps, held, blocked)
+
+    def _ends_wait(self, timeout: HeldTimeout, world: World) -> bool:
+        """Return whether a step resets a timeout in a world, or timeouts fire there and it is not held."""
+        steps, held, _ = self._expand(world)
+        activity = BottomComponent.of([world], [action for action, _ in steps])
+        return (held is not None and timeout not in held) or timeout.is_reset_in(activity)
+
+
+class RetryCycles(ReleaseOrder):
+    """Decides which held timeouts are released, and caches the results.
+
+    Args:
+        expand: returns a world's part of the graph. No world has observers or a record of due timeouts.
+        on_limit: called with a timer that stays held in more than ``MAX_RETRY_CYCLE_WORLDS`` worlds.
+        on_pile_up: called with a timer that stays held while more than ``MAX_PILED_MESSAGES`` messages pile up.
+    """
+
+    def __init__(
+        self,
+        expand: Callable[[World], Expansion],
+        on_limit: Callable[[Timer], None],
+        on_pile_up: Callable[[Timer], None],
+    ) -> None:
+        super().__init__(expand)
+        self._on_limit = on_limit
+        self._on_pile_up = on_pile_up
+        self._known: defaultdict[HeldTimeout, dict[World, bool]] = defaultdict(dict)
+        """Whether each timeout starves in each world."""
+
+    @cached_property
+    def _next_level(self) -> RetryCycles:
+        return RetryCycles(self._expand_with_released, self._on_limit, self._on_pile_up)
 
     def _starves(self, timeout: HeldTimeout, world: World) -> bool:
         if world not in self._known[timeout]:
@@ -147,10 +170,9 @@ class RetryCycles:
                 return {passed: False for passed in path if numbers[passed] < MAX_RETRY_CYCLE_WORLDS}
             numbers[world] = len(numbers)
             path.append(world)
-            steps, held, blocked = self._expand(world)
-            activity = BottomComponent.of([world], [action for action, _ in steps])
-            if (held is not None and timeout not in held) or timeout.is_reset_in(activity):
+            if self._ends_wait(timeout, world):
                 return dict.fromkeys(path, False)
+            steps, _, blocked = self._expand(world)
             if blocked > self._expand(start).blocked + MAX_PILED_MESSAGES:
                 # No step of this graph removes such a message, so no world with fewer of them is reached again.
                 self._on_pile_up(timeout.timer)

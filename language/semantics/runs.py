@@ -17,9 +17,13 @@ from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, short_lookahead
 
+from .shapes import GrowingFields
+from .timeout_steps import running_timeouts
+
 Transition = tuple[Any, Any]
 """An action and the state that it leads to. A run begins with None and its first state."""
 Wanted = TypeVar("Wanted")
+AnySystem = TypeVar("AnySystem", bound=TransitionSystem)
 
 
 def has_action(step: Transition, action: object) -> bool:
@@ -32,11 +36,42 @@ def ends_in(step: Transition, state: object) -> bool:
     return bool(step[1] == state)
 
 
+def ignored_fields(actions: Iterable[object]) -> GrowingFields:
+    """Return the growing fields that were ignored so that the late timeouts among some actions could fire."""
+    growing = GrowingFields()
+    for action in actions:
+        if isinstance(action, Action) and isinstance(action.ignored_fields, GrowingFields):
+            growing |= action.ignored_fields
+    return growing
+
+
+def system_for_run(system: AnySystem, actions: Iterable[object]) -> AnySystem:
+    """Return the system, with the timeouts of numbered cycles if a run has one."""
+    if isinstance(system, System) and system.numbered_cycles is None and (growing := ignored_fields(actions)):
+        return system.ignoring(growing)
+    return system
+
+
+def steps_after(system: TransitionSystem, actions: Iterable[object], state: Any) -> Iterable[Transition]:
+    """Return all steps at the end of a run, including the timeouts of a numbered cycle that a long run confirms."""
+    if isinstance(system, System) and system.has_late_timeouts and any(running_timeouts(system, state)):
+        rule = system.new_numbered_cycles(ignored_fields(actions)).widened([state])
+        if rule.growing:
+            steps = list(system.with_numbered_cycles(rule).steps(state))
+            if not any(action.ignored_fields for action, _ in steps) or rule.confirms(state):
+                return steps
+    return system.steps(state)
+
+
 def steps_to_match(system: TransitionSystem, state: Any) -> Iterator[Transition]:
     """Yield all steps of a state, some of them twice. The full look-ahead of late timeouts comes last."""
     if isinstance(system, System) and system.has_late_timeouts:
         yield from likely_steps(system, state)
     yield from system.steps(state)
+    if isinstance(system, System) and system.numbered_cycles is not None:  # it may skip the exact look-ahead
+        plain = system.with_numbered_cycles(None)
+        with short_lookahead(plain):
+            yield from plain.steps(state)
 
 
 def likely_steps(system: TransitionSystem, state: Any) -> Iterable[Transition]:

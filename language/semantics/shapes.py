@@ -20,7 +20,8 @@ from typing import Any, NamedTuple
 from attrs import frozen
 
 from everyway.language.message import Envelope, NodeId
-from everyway.language.world import World
+from everyway.language.reads import Read
+from everyway.language.world import Roster, World
 
 from .bound import record_fields, size_of
 
@@ -70,7 +71,7 @@ class FieldOwner(NamedTuple):
 class GrowingFields:
     """The fields of a world that grow. Of a record or a map, only the entries that grow are included."""
 
-    addresses: frozenset[tuple[FieldOwner, frozenset[Address]]]
+    addresses: frozenset[tuple[FieldOwner, frozenset[Address]]] = frozenset()
 
     @classmethod
     def of(cls, run: Sequence[World]) -> GrowingFields:
@@ -84,6 +85,35 @@ class GrowingFields:
 
     def __bool__(self) -> bool:
         return bool(self.addresses)
+
+    def __or__(self, other: GrowingFields) -> GrowingFields:
+        merged = dict(self.addresses)
+        for owner, addresses in other.addresses:
+            merged[owner] = addresses.union(merged.get(owner, ()))
+        return GrowingFields(frozenset(merged.items()))
+
+    def changing_in(self, worlds: Sequence[World]) -> GrowingFields:
+        """Return those of the fields that have several values in some worlds."""
+        values: defaultdict[FieldOwner, set[Any]] = defaultdict(set)
+        for world in worlds:
+            for owner, value in owned_values(world):
+                values[owner].add(value)
+        changing = set()
+        for owner, addresses in self.addresses:
+            found = [one for one in addresses if len({_part_at(value, one) for value in values[owner]}) > 1]
+            if found:
+                changing.add((owner, frozenset(found)))
+        return GrowingFields(frozenset(changing))
+
+    def is_seen_by(self, read: Read, roster: Roster) -> bool:
+        """Return whether a read of a node or of a variable includes one of the fields."""
+        addresses = dict(self.addresses)
+        if read.part == "variable":
+            return FieldOwner(roster.layout.names[read.position], is_cell=True) in addresses
+        if read.part != "node":
+            return False
+        of_node = addresses.get(FieldOwner(roster.names[read.position]), ())
+        return any(not address or read.field in ("", address[0]) for address in of_node)
 
     def shape(self, world: World) -> Hashable:
         """Return a value that is equal for worlds that differ only in these fields, observers and due timeouts."""
@@ -126,7 +156,15 @@ def _entries(value: Any) -> Mapping[Any, Any]:
     """Return the fields of a record, the entries of a map, or the items of a tuple by position."""
     if isinstance(value, Mapping):
         return value
-    return record_fields(value) or (dict(enumerate(value)) if isinstance(value, tuple) else {})
+    if fields := record_fields(value):
+        return fields
+    return dict(enumerate(value)) if isinstance(value, tuple) else {}
+
+
+def _part_at(value: Any, address: Address) -> Any:
+    for key in address:
+        value = _entries(value).get(key)
+    return value
 
 
 def _growing_addresses(is_late: Mapping[Any, bool]) -> Iterator[Address]:
@@ -150,9 +188,10 @@ def _growing_addresses(is_late: Mapping[Any, bool]) -> Iterator[Address]:
 
 
 @lru_cache(maxsize=1 << 12, typed=True)
-def _shape_of(value: Any, addresses: frozenset[Address]) -> Hashable:
+def _shape_of(value: Any, addresses: frozenset[Address]) -> object:
     if () in addresses:
-        return without_numbers(value)
+        # A log has the same shape from its start. It may get an entry of each kind only beyond the bound.
+        return type(value) if isinstance(value, tuple | frozenset | Mapping) else without_numbers(value)
     if not (entries := _entries(value)) and not isinstance(value, Mapping):
         return type(value), value
     shapes = {}

@@ -5,7 +5,7 @@ second begins with "# Promises." and ends with the list ``promises``. The third 
 
 - ``FAULTS``: the budgets under which ``Right`` keeps all promises, and each bug shows. Other faults are assumed away.
 - ``BREAKS``: for the name of each wrong class, the name of a promise that it breaks.
-- ``HIDES`` (optional): the wrong classes whose bounds hide their bug, each with a part of the reason for "undecided".
+- ``NUMBERED`` (optional): the wrong classes whose bug needs a timeout beside numbered traffic.
 - ``UNDECIDED`` (optional): the routes that may give up or refuse the design, each with the reason.
 - ``SENSITIVE_TO`` (optional): the changes of ``projects.py`` that rightly affect the verdict, each with the reason.
 
@@ -46,8 +46,8 @@ class Design:
         return self.variables["BREAKS"]
 
     @property
-    def hides(self):
-        return self.variables.get("HIDES", {})
+    def numbered(self):
+        return self.variables.get("NUMBERED", [])
 
     @property
     def undecided(self):

@@ -304,6 +304,7 @@ BOUNDS = [
     ),
 ]
 
+TOO_LARGE_TO_REPEAT = {"everyway.explorer.decide.MAX_NUMBERED_STATES": 0}
 UNCAPPED_PINGS = ("is_capped = True", "is_capped = False")
 CYCLING_RETRIES = (
     ("min(self.attempt + 1, 2) if self.is_capped else self.attempt + 1", "(self.attempt + 1) % 40"),
@@ -328,6 +329,7 @@ TIMEOUTS = [
         r"otherwise stop there, as in: if self\.n (< \d)",
         Use(edits=(("if not self.waiting:", r"if not self.waiting and self.number \1:"),)),
         waived="for a verdict up to some cap",
+        patches=TOO_LARGE_TO_REPEAT,
     ),
     Advice(
         "a timer waits until the boundary for retries that are signs of life",
@@ -337,6 +339,7 @@ TIMEOUTS = [
         Use(edits=(("else self.attempt + 1", r"else min(self.attempt \1)"),)),
         waived="for a verdict up to some cap",
         pair=("Right", "WrongWithoutCap"),
+        patches=TOO_LARGE_TO_REPEAT,
     ),
     Advice(
         "a timer waits for counted retries",

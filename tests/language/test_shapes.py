@@ -48,7 +48,7 @@ def test_a_number_that_wraps_or_counts_down_does_not_grow(run):
         ({"log": (0, 1, 2)}, True),
         ({"data": Map({"count": 7}, default=0)}, True),
         ({"data": Map({"ready": 1}, default=0)}, False),
-        ({"log": (0, "stop")}, False),
+        ({"log": ()}, True),
         ({"n": None}, False),
         ({"phase": 1}, False),
     ],

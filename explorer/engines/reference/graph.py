@@ -74,7 +74,7 @@ class ReferenceGraph(BoundedSearch):
         edges = []
         running: defaultdict[HeldTimeout, list[int]] = defaultdict(list)
         firing: defaultdict[HeldTimeout, list[int]] = defaultdict(list)
-        rule = TimeoutRule(system)
+        rule = TimeoutRule(system, system.numbered_cycles)
         for number, world in compress(enumerate(worlds), is_within):
             steps, timers = progress_and_timers(system, rule, world)
             for action, after in steps:

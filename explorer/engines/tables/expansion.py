@@ -33,7 +33,8 @@ class Expander(TimeoutFinder):
     @property
     def lookahead_expansions(self) -> int:
         """The number of states that the reference semantics has expanded to decide late timeouts."""
-        return self.retries.expansions
+        numbered = self.livelocks.numbered
+        return self.retries.expansions + (0 if numbered is None else numbered.expansions)
 
     def steps(self, rows: Rows, found_by: Numbers | None = None) -> Steps:
         """Return all steps out of some states, grouped by state.
@@ -98,7 +99,7 @@ class Expander(TimeoutFinder):
             self.livelocks.learn(rows[is_idle])
         if self.looks_ahead and not is_quiet.all():
             self.livelocks.look_ahead(rows[~is_quiet])
-        may_fire = len(self.livelocks) or is_quiet.any() or due.any()
+        may_fire = len(self.livelocks) or self.livelocks.numbered or is_quiet.any() or due.any()
         late = [self._late(rows, is_quiet, due)] if may_fire else []
         if not self.tables.premature or is_quiet.all():
             return late
@@ -114,7 +115,7 @@ class Expander(TimeoutFinder):
         if self.looks_ahead and has_held.any():
             self.retries.look_ahead(rows[has_held])
         is_released = np.zeros(len(steps), np.bool_)
-        if len(self.retries) and has_held.any():
+        if (len(self.retries) or self.livelocks.numbered) and has_held.any():
             is_released[is_held] = self.retries.are_released(rows, steps.only(is_held))
         fires = is_ready | is_released
         if (table := self.tables.due_table) is not None:

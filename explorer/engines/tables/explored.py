@@ -76,6 +76,11 @@ class ExploredStates(BoundedSearch):
         """Whether the states lack irrelevant copies of undeliverable messages."""
         return isinstance(self.system, System) and self.system.undeliverable_cap is not None
 
+    @property
+    def has_numbered_cycles(self) -> bool:
+        """Whether late timeouts also fire beside numbered traffic."""
+        return isinstance(self.system, System) and self.system.numbered_cycles is not None
+
     def _retry_with_wider_rows(self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
         """Return the result of ``work``, repeating it in a wider layout whenever a value does not fit.
 

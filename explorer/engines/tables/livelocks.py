@@ -17,6 +17,7 @@ from everyway.support.components import components_of
 
 from .arrays import NONE, RowSet, slices
 from .kernel import Mask, Numbers, Rows
+from .numbered_cycles import NumberedTable
 from .states import Store
 from .steps import Steps
 from .symmetry.symmetry import Symmetry
@@ -62,6 +63,9 @@ class LivelockTable:
         """Whether some livelock has more states than the reference semantics would explore."""
         self.is_anybody_first = np.zeros(0, np.bool_)
         """For each livelock, whether some timeout waits for no other."""
+        rule = self._tables.system.numbered_cycles if self._tables.late else None
+        self.numbered = None if rule is None else NumberedTable(expander, rule)
+        """The numbered cycles, if the system has them. They take precedence, as in the reference semantics."""
 
     def __len__(self) -> int:
         return len(self.heard)
@@ -179,7 +183,7 @@ class LivelockTable:
         if len(self):
             livelocks[~is_quiet] = self.of(rows[~is_quiet])
         is_bottom = is_quiet | (livelocks >= 0)
-        at = np.flatnonzero(is_bottom | also)
+        at = np.flatnonzero(is_bottom | also | (self.numbered is not None))
         rows, livelocks = rows[at], livelocks[at]
         steps = finder.timeouts(rows, self._tables.late)
         expires = is_bottom[at].take(steps.at)
@@ -189,6 +193,10 @@ class LivelockTable:
             livelock_of = livelocks.take(steps.at)
             expires &= (livelock_of < 0) | ~self.hears(steps, livelock_of)
         waits = self._waits_for_timeout(rows, steps, livelocks)
+        if self.numbered is not None:
+            numbered = self.numbered.classify(rows, steps)
+            expires = np.where(numbered.is_in_livelock, numbered.is_ready | numbered.is_held, expires)
+            waits = np.where(numbered.is_in_livelock, numbered.is_held, waits)
         steps.at = at.take(steps.at)
         return steps, expires & ~waits, expires & waits
 

@@ -65,6 +65,13 @@ class RetryTable:
 
     def are_released(self, rows: Rows, held: Steps) -> Mask:
         """Return which of the held timeouts out of some states fire."""
+        is_released = self._are_released_in_exact_cycles(rows, held)
+        if self._livelocks.numbered is None:
+            return is_released
+        numbered = self._livelocks.numbered.classify(rows, held)
+        return np.where(numbered.is_in_retry_cycle, numbered.is_released, is_released)
+
+    def _are_released_in_exact_cycles(self, rows: Rows, held: Steps) -> Mask:
         rows = self._finder.protocol_states(rows.take(held.at, 0))
         found = self._contains(rows)
         for step in np.flatnonzero(found).tolist():
@@ -73,8 +80,8 @@ class RetryTable:
 
     @cached_property
     def _reference(self) -> System:
-        """The system with a look-ahead of its own, so that ``expansions`` does not depend on earlier searches."""
-        return self._tables.system.with_own_lookahead()
+        """The system with its own exact look-ahead, so that ``expansions`` does not depend on earlier searches."""
+        return self._tables.system.with_numbered_cycles(None)
 
     def _released(self, row: Rows) -> set[Timer]:
         with self._tables.time_limit:

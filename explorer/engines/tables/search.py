@@ -537,6 +537,7 @@ class TableSearch(ExploredStates):
         )
         statistics.transitions, statistics.ends = tally.transitions, tally.ends
         statistics.memory, statistics.pruned = self.store.nbytes, tally.premises[PRUNED]
+        statistics.lookahead_expansions = self.worker.expander.lookahead_expansions
         statistics.bottleneck = self._find_bottleneck()
         self.found = {self.properties[position]: where for position, where in tally.found.items()}
         self.found |= dict.fromkeys(self.lassos, (0, False))
@@ -577,7 +578,7 @@ class TableSearch(ExploredStates):
         # A subclass has left out states or steps for the first fairness, or keeps them on other processes.
         if type(self) is not TableSearch or not self.is_complete or not isinstance(system, System):
             return None
-        if self.is_capped:
+        if self.is_capped or self.has_numbered_cycles:
             return None
         other = copy.copy(self)
         other.system, other.lassos, other._verdicts = system, {}, None

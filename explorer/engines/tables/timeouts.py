@@ -30,7 +30,7 @@ class TimeoutFinder(StepFinder):
         """Return, for each livelock, the nodes whose timeouts delay others, and whether some timeout waits for no
         other.
 
-        This mirrors ``System._expiring_nodes``. A quiescent state counts as a livelock.
+        This mirrors ``System.expiring_nodes``. A quiescent state counts as a livelock.
 
         Args:
             steps: the timeouts that change something; ``at`` is the index of the livelock.

@@ -22,6 +22,7 @@ from everyway.language.fairness import Strength
 from everyway.language.finding import Finding, copies_bounded
 from everyway.language.message import Envelope
 from everyway.language.semantics.livelocks import LookaheadLimitError
+from everyway.language.semantics.runs import system_for_run
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, bounded_lookahead
 from everyway.language.world import World
@@ -66,8 +67,9 @@ def confirm(system: TransitionSystem, verdict: Verdict, time_limit: TimeLimit | 
         return verdict  # even if no time is left
 
     def find() -> Verdict | None:
-        with suppress(LookaheadLimitError), bounded_lookahead(system):
-            return _find_real_verdict(system, verdict)
+        own = system_for_run(system, (visit.action for visit in path or ()))
+        with suppress(LookaheadLimitError), bounded_lookahead(own):
+            return _find_real_verdict(own, verdict)
         return None
 
     real = find() if time_limit is None else time_limit.try_call(find)

@@ -18,6 +18,7 @@ from everyway.explorer.engines.tables.properties import FOUND, PropertyTables
 from everyway.explorer.engines.tables.waiting_timers import timer_steps
 from everyway.explorer.engines.tables.worker import Worker
 from everyway.explorer.growth.parts import extra_work_per_call
+from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
 from everyway.explorer.liveness.wait_graph import TimerSteps
 from everyway.invariants.machinery.property import Property
 from everyway.language.semantics.bound import Bound
@@ -63,6 +64,7 @@ class TableRegion(Region):
         self._passed = self._model.row_set()
         """The states that ``finds_more_timeouts`` has dealt with."""
         self._counted_calls = self._calls
+        self._counted_expansions = 0
 
     @property
     def _calls(self) -> int:
@@ -72,6 +74,9 @@ class TableRegion(Region):
         """Every expansion asks this first, also that of a look-ahead. So this is where the work is counted."""
         calls = self._calls - self._counted_calls
         self._counted_calls += calls
+        expansions = self._expander.lookahead_expansions - self._counted_expansions
+        self._counted_expansions += expansions
+        self.spend(WORK_PER_EXPANSION * expansions)
         self.spend(WORK_PER_BLOCK + WORK_PER_ROW * len(rows) + self._work_per_call * calls)
         return np.ones(len(rows), np.bool_) if self._test_boundary is None else self._test_boundary(rows)
 

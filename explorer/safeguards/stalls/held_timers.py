@@ -7,14 +7,15 @@ waiting until a run leaves the boundary (``starved_timers.py``).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from typing import NamedTuple, cast
 
 from attrs import evolve
 
 from everyway.explorer.engine import Explored, TimerRun
+from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
 from everyway.explorer.verdict import Outcome, Path, Stall, Unconfirmed, Verdict, Waits, as_path
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
@@ -22,7 +23,9 @@ from everyway.language.boundary import own_boundary
 from everyway.language.finding import Finding
 from everyway.language.semantics.due_timeouts import timer_of, without_due
 from everyway.language.semantics.livelocks import BottomComponent
+from everyway.language.semantics.numbered_cycles import NumberedCycles
 from everyway.language.semantics.runs import follow, trigger_of
+from everyway.language.semantics.shapes import GrowingFields
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD, TimeoutRule, progress_and_timers
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
@@ -43,17 +46,45 @@ class WaitingTimers(NamedTuple):
     work: float = 0.0
     is_unfinished: bool = False
     """Whether no wider bound was searched, so that the ``starved`` timers are only suspected."""
+    wider_rule: NumberedCycles | None = None
+    """A rule that ignores further fields, which grow in these waits. The waits were then not followed to the end."""
 
 
-def find_waiting_timers(system: System, search: Explored, max_work: float) -> WaitingTimers:
-    """Follow the waits that the boundary of a search has cut off."""
+def find_waiting_timers(
+    system: System,
+    search: Explored,
+    max_work: float,
+    may_ignore: Callable[[GrowingFields], bool] | None = None,
+) -> WaitingTimers:
+    """Follow the waits that the boundary of a search has cut off.
+
+    If fields grow in them that the caller ``may_ignore`` in another search, the result has a ``wider_rule``.
+    """
     if not search.cut_waits:
         timers = sorted(search.statistics.waiting_timers, key=str)
         return WaitingTimers({timer: search.run_while_waiting(timer) for timer in timers})
     from .starved_timers import TimerSearch  # few checks need it
 
     followed = TimerSearch(system, search.cut_waits, max_work, search.time_limit)
-    search.time_limit.try_call(followed.run)
+
+    @cache
+    def find_wider_rule() -> NumberedCycles | None:
+        worlds = [world for wait in followed.open.values() for world in wait.states]
+        if may_ignore is None or not worlds:
+            return None
+        known = system.numbered_cycles or system.new_numbered_cycles(GrowingFields())
+        rule = known.widened(worlds)
+        work = WORK_PER_EXPANSION * rule.expansions
+        followed.region.work += work
+        followed.region.max_work += (
+            work  # if the rule is of no use, the waits are followed as far as without it
+        )
+        return rule if rule.growing != known.growing and may_ignore(rule.growing) else None
+
+    search.time_limit.try_call(lambda: followed.run(lambda: find_wider_rule() is not None))
+    if (rule := search.time_limit.try_call(find_wider_rule)) is not None:
+        suspected = dict.fromkeys(timeout.timer for timeout in followed.open)
+        return WaitingTimers(suspected, work=followed.region.work, is_unfinished=True, wider_rule=rule)
     starved: dict[Timer, TimerRun | None] = {}
     for timeout, wait in sorted(followed.open.items(), key=lambda item: str(item[0].timer)):
         if not wait.may_stay_off:
@@ -79,7 +110,7 @@ def _starving_run(
     graph = cast(StoredGraph, search.with_graph)
     if not (numbers := [number for number in graph.numbers_of(states) if number >= 0]):
         return None
-    path, rule = list(graph.path_to(min(numbers))), TimeoutRule(system)
+    path, rule = list(graph.path_to(min(numbers))), TimeoutRule(system, system.numbered_cycles)
     last = cast(World, path[-1].state)
     taken, alike = Counter[object](), set()
     with suppress(ModelError):  # the model need not work beyond its boundary

@@ -6,7 +6,7 @@ that bound. A timer *starves* if some wait has no end within the widest bound.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -54,8 +54,8 @@ class TimerSearch:
         """Whether the search within a wider bound has finished, and so has shown that no open timer stays off."""
         self._starts: dict[HeldTimeout, Numbers] = {}
 
-    def run(self) -> None:
-        """Remove the waits that end from ``open``."""
+    def run(self, is_explained: Callable[[], bool] = bool) -> None:
+        """Remove the waits that end from ``open``. After each doubling, stop if the rest ``is_explained``."""
         region = self.region
         with suppress(OutOfWorkError, ModelError):  # the model need not work beyond its boundary
             for timeout, wait in self.open.items():
@@ -73,6 +73,8 @@ class TimerSearch:
                 self.has_widened = True
                 region.max_work = min(region.max_work, region.work + FURTHER_WORK)
                 self.open = {timeout: OpenWait(wait.states) for timeout, wait in self.open.items()}
+                if self.open and is_explained():
+                    return
 
     def _search(self, frontier: Numbers) -> WaitGraph:
         """Search breadth-first from some states, until the open waits have ended or all of their future is known."""

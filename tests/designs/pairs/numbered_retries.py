@@ -129,5 +129,5 @@ promises = [one_owner]
 
 FAULTS = {"losses": 1}
 BREAKS = {"Wrong": "one owner"}
-HIDES = {"WrongWithoutCap": "timeout reassign of boss does not fire"}
+NUMBERED = ["WrongWithoutCap"]
 UNDECIDED = {"prove": "it cannot rely on late timeouts"}

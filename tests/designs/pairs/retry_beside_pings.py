@@ -105,4 +105,4 @@ promises = [counted_once]
 
 FAULTS = {"losses": 1}
 BREAKS = {"Wrong": "counted once"}
-HIDES = {"WrongWithoutCap": "timeout flush of sender does not fire"}
+NUMBERED = ["WrongWithoutCap"]

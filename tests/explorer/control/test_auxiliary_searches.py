@@ -200,6 +200,7 @@ class Row(NamedTuple):
 
 
 ENDLESS = single(Retries(), SAFE, max_states=50)
+BESIDE_TRAFFIC = single(Retries(has_alarm=True), always(lambda world: world.is_up("client")), bound=BOUND)
 SEARCHES = [
     # Probes.
     Row("probe.GrowthProbe.find", ENDLESS),
@@ -212,7 +213,7 @@ SEARCHES = [
     Row("quiescence.comes_to_rest", up_to_depth),
     Row("livelocks.BottomComponents.of", single(Retries(2, has_alarm=True), SAFE, engine="reference")),
     Row(
-        "retry_cycles.RetryCycles.released",
+        "retry_cycles.ReleaseOrder.released",
         single("2pc", "agreement", losses=1, crashes=1, engine="reference"),
     ),
     Row("local_steps.LocalExploration.run", single("2pc", "agreement", losses=1, crashes=1)),
@@ -225,6 +226,9 @@ SEARCHES = [
         single(Retries(has_alarm=True), SAFE, bound=BOUND),
         grants_pass=True,
     ),
+    Row("numbered_cycles.NumberedCycles.widened", BESIDE_TRAFFIC),
+    Row("numbered_cycles.NumberedCycles.timers", BESIDE_TRAFFIC),
+    Row("shape_cycles.ShapeCycle.lasts", BESIDE_TRAFFIC),
     Row("loops.LoopSearch.find", single(Retries(), TENTH, bound=BOUND), grants_pass=True),
     Row(
         "long_partitions.LongPartitions.find_stall",

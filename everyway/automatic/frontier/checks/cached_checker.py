@@ -132,10 +132,12 @@ class CachedChecker:
             Allowance(max_work, on_progress=on_progress, searches_waits=searches_waits),
             audit_level=self._audit_level(tested, samples_predicates=samples_predicates),
             starts=initial_states(self._system, faults),
+            is_engine_metered=True,
         )
-        # Later checks must neither go on testing a symmetry, nor inherit a cap.
-        if decision.search.tables.symmetry is None and not decision.search.is_capped:
-            self._worker = decision.search.worker
+        # Later checks must neither go on testing a symmetry, nor inherit a cap or numbered cycles.
+        search = decision.search
+        if search.tables.symmetry is None and not (search.is_capped or search.has_numbered_cycles):
+            self._worker = search.worker
         if decision.is_fully_audited:
             self._sampled |= tested
         result = self._result(check, decision, samples_predicates=samples_predicates)

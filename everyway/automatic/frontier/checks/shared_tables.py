@@ -244,6 +244,8 @@ class SharedTableEngine(SearchEngine[SharedTableSearch]):
         system, known = self.system, self.known
         if isinstance(check.system, System) and (cap := check.system.undeliverable_cap) is not None:
             system, known = system.replace(undeliverable_cap=cap), None
+        if isinstance(check.system, System) and (rule := check.system.numbered_cycles) is not None:
+            system, known = system.with_numbered_cycles(rule), None
         search = kind(
             self.faults,
             system,

@@ -37,6 +37,7 @@ from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.runs import (
     Transition,
     follow,
+    system_for_run,
 )
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.transition_system import bounded_lookahead
@@ -148,6 +149,7 @@ def _replay_under_numbers(system: System, path: Path) -> Path:
         original: Any = wanted.state
         return bool(action == wanted.action and evolve(original, left=world.left) == world)
 
+    system = system_for_run(system, (visit.action for visit in path))
     start = next((world for world in system.initial() if matches((None, world), path[0])), None)
     run = [] if start is None else follow(system, start, path[1:], matches)
     if len(run) < len(path):

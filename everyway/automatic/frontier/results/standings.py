@@ -26,7 +26,7 @@ from everyway.language import System
 from everyway.language.boundary import parts_of
 from everyway.language.finding import Finding
 from everyway.language.semantics.lasting_faults import LastingFaults
-from everyway.language.semantics.runs import follow
+from everyway.language.semantics.runs import follow, system_for_run
 from everyway.language.transition_system import fault_assumptions
 
 from .undecided import weakest_at_boundary
@@ -342,7 +342,8 @@ def _with_fewest_copies(evidence: Evidence, found: Break) -> Break:
     run = [(visit.action, visit.state) for visit in path]
     for copies in range(default.copy_bound + 1, raised):
         smaller = system.replace(copies=copies)
-        if follow(smaller, path[0].state, [visit.action for visit in path[1:]]) == run:
+        actions = [visit.action for visit in path[1:]]
+        if follow(system_for_run(smaller, actions), path[0].state, actions) == run:
             check = evolve(found.check, system=smaller)
             return evolve(found, combination=evolve(found.combination, copies=copies), check=check)
     return found

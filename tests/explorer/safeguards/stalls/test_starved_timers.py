@@ -41,6 +41,12 @@ def narrow_regions(monkeypatch):
     monkeypatch.setattr("everyway.explorer.safeguards.regions.doubling.MIN_LAST_RISE", 0)
 
 
+@pytest.fixture(autouse=True)
+def no_numbered_cycles(monkeypatch):
+    """These rules apply where the timeouts of ``test_numbered_traffic.py`` decide nothing, as in a large search."""
+    monkeypatch.setattr("everyway.explorer.decide.MAX_NUMBERED_STATES", 0)
+
+
 class Beat(Message): ...
 
 

@@ -1,0 +1,98 @@
+"""Guesses the growing fields that starve a timer, and tests the verdicts of a search that ignores them.
+
+``decide.py`` repeats a search with the timeouts of numbered cycles (``language/semantics/numbered_cycles.py``). A
+verdict of that search counts only if
+
+- its promise reads no ignored field, as it could tell apart the rounds that the cycle treats as one; and
+- long runs stay in the cycles: in those of its run if it has one, and otherwise in all.
+
+Any other promise keeps the verdict of the first search, which names the starved timer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from functools import cache
+from itertools import pairwise
+from typing import cast
+
+from everyway.explorer.engine import Explored
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.machinery.fair_runs import properties_to_evaluate
+from everyway.invariants.machinery.message_reads import record_reads
+from everyway.invariants.machinery.property import Property
+from everyway.invariants.machinery.state_constraint import without_boundary
+from everyway.language.finding import Finding
+from everyway.language.handler import message_types
+from everyway.language.semantics.shapes import GrowingFields
+from everyway.language.system import System
+from everyway.language.world import World
+
+NUMBERED_TRAFFIC = Finding(
+    "timeout-despite-traffic",
+    "a node's own steps do not reset its timer",
+    is_assumption=True,
+)
+MAX_SAMPLED_WAITS = 50
+"""Before the second search, the reads of a promise are recorded in this many states for each timer."""
+
+
+def may_lack_timeout(verdict: Verdict) -> bool:
+    """Return whether a further timeout may change a verdict. A run stays a run, but a loop may become unfair."""
+    return verdict.path is None or verdict.loop is not None
+
+
+def promises_to_repeat(
+    system: System, search: Explored, verdicts: Iterable[Verdict], growing: GrowingFields
+) -> list[Property]:
+    """Return the promises that a second search may decide, if it ignores some fields."""
+    worlds = [world for waits in search.cut_waits.values() for world in waits[:MAX_SAMPLED_WAITS]]
+    return [
+        verdict.property
+        for verdict in filter(may_lack_timeout, verdicts)
+        if not _reads_growing_field(system, verdict.property, growing, worlds)
+    ]
+
+
+def _reads_growing_field(
+    system: System, prop: Property, growing: GrowingFields, worlds: Sequence[World]
+) -> bool:
+    """Return whether a promise reads one of some fields in some worlds, or in the steps out of them."""
+    steps = ((world, *step) for world in worlds for step in system.steps_without_lookahead(world))
+    recorder = record_reads(properties_to_evaluate([without_boundary(prop)]), worlds, steps)
+    messages = {owner.name for owner, _ in growing.addresses if owner.link is not None}
+    classes = [kind for kind in message_types(system.node_classes) if kind.__name__ in messages]
+    if recorder.message_reads.include(classes) or not messages.isdisjoint(recorder.message_reads):
+        return True
+    return any(growing.is_seen_by(read, system.roster) for read in recorder.reads)
+
+
+def confirmed_verdicts(system: System, search: Explored, verdicts: Iterable[Verdict]) -> list[Verdict]:
+    """Return those verdicts of a search with numbered cycles that count."""
+    from everyway.explorer.liveness.pending import StoredGraph  # it imports NumPy
+
+    rule = system.numbered_cycles
+    assert rule is not None
+    graph = cast(StoredGraph, search)
+    confirms_all = cache(rule.confirms_all)
+
+    @cache
+    def all_worlds() -> list[World]:
+        return [graph.world(number) for number in range(search.statistics.states)]
+
+    def is_confirmed(verdict: Verdict) -> bool:
+        run = (verdict.unconfirmed.verdict if verdict.unconfirmed else verdict).path
+        if run is None and verdict.outcome is Outcome.UNKNOWN and not verdict.rests_on_boundary:
+            return False  # a limit has stopped the search
+        worlds = all_worlds() if run is None else [cast(World, visit.state) for visit in run]
+        if _reads_growing_field(system, verdict.property, rule.growing, worlds):
+            return False
+        if run is None:
+            return confirms_all()
+        return all(
+            rule.confirms(cast(World, before.state))
+            for before, visit in pairwise(run)
+            if visit.action.ignored_fields
+        )
+
+    return list(filter(is_confirmed, verdicts))

@@ -1,0 +1,276 @@
+"""Numbered traffic switches off no late timer, and a wrong guess about it accuses no design."""
+
+import math
+import pickle
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Envelope,
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    assume,
+    check,
+    choice,
+    climb,
+    durable,
+    eventually,
+    never,
+    on,
+    timeout,
+)
+from everyway.api.frontier import trace_of
+from everyway.api.schedules import replay_schedule, spell
+from everyway.explorer import Check, Waits
+
+BOUND = "ticker.n=2"
+ROUTES = [{}, {"engine": "reference"}, {"reduce": True}, {"search": "dfs"}, {"engine": "diagrams"}]
+
+
+@pytest.fixture(autouse=True)
+def short_runs(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.safeguards.regions.doubling.MIN_LAST_RISE", 0)
+    monkeypatch.setattr("everyway.language.semantics.numbered_cycles.GROWTH_RUN_STEPS", 80)
+    monkeypatch.setattr("everyway.language.semantics.numbered_cycles.STEPS_FOR_TIMEOUT", 400)
+    monkeypatch.setattr("everyway.language.semantics.numbered_cycles.STEPS_FOR_TRAFFIC", 400)
+
+
+class Beat(Message): ...
+
+
+class Put(Message): ...
+
+
+@frozen
+class Ticker(Node):
+    """Counts up to ``last``. At ``beats_at`` it sends a heartbeat, and at ``turns_at`` it changes its phase."""
+
+    last: float = math.inf
+    beats_at: int = -1
+    turns_at: float = math.inf
+    n: int = durable(0)
+    has_turned: bool = durable(False)
+
+    @choice
+    def tick(self):
+        if self.n < self.last:
+            step = self.become(n=self.n + 1, has_turned=self.n >= self.turns_at)
+            return step.send("watch", Beat()) if self.n == self.beats_at else step
+
+    @on(Put)
+    def put(self):
+        return self.stay()
+
+
+class Retrier(Ticker):
+    @timeout
+    def tick(self):
+        return super().tick()
+
+
+class Fragile(Ticker):
+    @choice
+    def tick(self):
+        assert self.n < 150
+        return super().tick()
+
+
+@frozen
+class Watch(Node):
+    fired: bool = durable(False)
+
+    @on(Beat)
+    def hear(self):
+        return self.stay()
+
+    @timeout(awaiting=lambda self: "ticker")
+    def expire(self):
+        if not self.fired:
+            return self.become(fired=True)
+
+
+@frozen
+class Watched(Protocol):
+    ticker: Ticker = Ticker()
+    watch: Watch = Watch()
+    assumes = (assume(premature=0),)
+
+    def nodes(self):
+        return {"watch": self.watch, "ticker": self.ticker}
+
+    def in_flight(self):
+        return [Envelope("watch", "ticker", Put())]
+
+
+NEVER_FIRES = never(lambda world: world["watch"].fired, name="fired")
+FIRES = eventually(lambda world: world["watch"].fired, name="fires")
+IN_ORDER = never(lambda world: world["watch"].fired and bool(world.in_flight(Put)), name="overtakes")
+WARM = never(lambda world: world["watch"].fired and world["ticker"].n == 0, name="cold")
+TRAFFIC = pytest.mark.parametrize("ticker", [Ticker(), Retrier()], ids=["livelock", "retry cycle"])
+
+
+def outcomes(report):
+    return [verdict.outcome for verdict in report.verdicts]
+
+
+@TRAFFIC
+@pytest.mark.parametrize("route", ROUTES, ids=str)
+def test_the_timer_fires_once_the_other_messages_have_arrived(ticker, route):
+    report = check(Watched(ticker), [NEVER_FIRES, IN_ORDER], bound=BOUND, **route)
+    assert outcomes(report) == [Outcome.VIOLATED, Outcome.HOLDS]
+    assert "other steps repeat for ever, ignoring ticker.n" in " ".join(
+        report.trace(report["fired"]).steps[-1].story.split()
+    )
+
+
+@TRAFFIC
+def test_a_pass_states_that_own_steps_reset_no_timer(ticker):
+    report = check(Watched(ticker), FIRES, bound=BOUND)
+    assert (report.outcome, report["fires"].is_partial) == (Outcome.HOLDS, False)
+    assert "timeout-despite-traffic" in [finding.code for finding in report.findings]
+
+
+@pytest.mark.parametrize(
+    "ticker",
+    [Ticker(last=150), Ticker(beats_at=150), Ticker(turns_at=150), Retrier(last=150), Fragile()],
+    ids=["ends", "rare heartbeat", "new phase", "retries end", "raises"],
+)
+def test_a_cycle_that_a_long_run_leaves_decides_nothing(ticker):
+    report = check(Watched(ticker), [NEVER_FIRES, IN_ORDER], bound=BOUND)
+    assert [verdict.waits for verdict in report.verdicts] == [Waits.STARVED] * 2
+    assert outcomes(report) == [Outcome.UNKNOWN] * 2
+
+
+def test_a_promise_that_reads_the_ignored_field_stays_undecided():
+    report = check(Watched(), [WARM, NEVER_FIRES], bound=BOUND)
+    assert outcomes(report) == [Outcome.UNKNOWN, Outcome.VIOLATED]
+    assert report["cold"].waits is Waits.STARVED
+
+
+def test_a_long_job_within_the_bound_ends_before_the_timeout():
+    early = never(lambda world: world["watch"].fired and not world["ticker"].has_turned, name="early")
+    assert check(Watched(Ticker(last=100, turns_at=99)), early, bound="ticker.n=200").outcome is Outcome.HOLDS
+
+
+def test_a_cycle_that_begins_beyond_the_bound_earns_no_pass():
+    verdict = check(Watched(Ticker(turns_at=5)), NEVER_FIRES, bound=BOUND)["fired"]
+    assert (verdict.outcome, verdict.waits) == (Outcome.UNKNOWN, Waits.STARVED)
+
+
+def test_another_timer_that_fires_within_the_bound_does_not_earn_it():
+    @frozen
+    class Delayed(Ticker):
+        is_woken: bool = durable(False)
+        left: int = durable(0)
+
+        @timeout
+        def wake(self):
+            if not self.is_woken:
+                return self.become(is_woken=True, left=5)
+
+        @choice
+        def tick(self):
+            return self.become(n=self.n + 1, left=max(0, self.left - 1))
+
+    verdict = check(Watched(Delayed()), NEVER_FIRES, bound=BOUND)["fired"]
+    assert (verdict.outcome, verdict.waits) == (Outcome.UNKNOWN, Waits.STARVED)
+
+
+@frozen
+class Starter(Ticker):
+    is_cold: bool = durable(False)
+
+    @timeout
+    def warn(self):
+        if self.n == 0:
+            return self.become(is_cold=True)
+
+
+def test_a_timer_whose_guard_reads_the_counter_does_not_fire():
+    cold = never(lambda world: world["ticker"].is_cold, name="cold")
+    report = check(Watched(Starter()), [cold, NEVER_FIRES], bound=BOUND)
+    assert outcomes(report) == [Outcome.HOLDS, Outcome.VIOLATED]
+
+
+@frozen
+class Debouncer(Ticker):
+    flushed: bool = durable(False)
+
+    @choice
+    def tick(self):
+        return self.become(n=self.n + 1).send(self.id, Put())
+
+    @timeout(awaiting="id")
+    def flush(self):
+        if not self.flushed:
+            return self.become(flushed=True)
+
+
+@pytest.mark.slow
+def test_a_message_to_itself_lets_a_node_reset_its_timer():
+    flushes = eventually(lambda world: world["ticker"].flushed, name="flushes")
+    report = check(Watched(Debouncer()), flushes, bound=BOUND)
+    assert report["flushes"].waits is Waits.GROWING
+    assert report.unconfirmed_trace(report["flushes"]).stall
+
+
+@frozen
+class Successor(Watch):
+    """Begins to count after its first timeout."""
+
+    n: int = durable(0)
+    fired_again: bool = durable(False)
+
+    @choice
+    def count(self):
+        if self.fired:
+            return self.become(n=self.n + 1)
+
+    @timeout
+    def expire_again(self):
+        if self.fired:
+            return self.become(fired_again=True)
+
+
+@pytest.mark.slow
+def test_a_field_that_grows_only_after_the_timeout_is_ignored_too():
+    again = never(lambda world: world["watch"].fired_again, name="again")
+    assert check(Watched(watch=Successor()), again, bound=f"{BOUND},watch.n=2")["again"].length == 3
+
+
+def test_a_second_search_that_is_too_large_leaves_the_timer_starved(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.decide.MAX_NUMBERED_STATES", 9)
+    report = check(Watched(), IN_ORDER, bound=BOUND)
+    assert (report.statistics.states, report["overtakes"].waits) == (8, Waits.STARVED)
+
+
+@TRAFFIC
+@pytest.mark.parametrize("bound", [BOUND, None])
+def test_a_stored_schedule_replays_with_and_without_the_bound(ticker, bound):
+    path = check(Watched(ticker), NEVER_FIRES, bound=BOUND)["fired"].path
+    schedule = [spell(visit.action) for visit in path[1:]]
+    assert replay_schedule(Check.of(Watched(ticker), NEVER_FIRES, bound=bound), schedule, None).violation
+    finite = Check.of(Watched(type(ticker)(last=150)), NEVER_FIRES, bound=bound)
+    assert replay_schedule(finite, schedule, None).violation is None
+
+
+def test_a_step_from_another_process_keeps_its_ignored_fields():
+    action = check(Watched(), NEVER_FIRES, bound=BOUND)["fired"].path[-1].action
+    assert pickle.loads(pickle.dumps(action)).ignored_fields.names == ("ticker.n",)
+
+
+def test_a_resumed_check_gets_the_same_result(tmp_path):
+    promises = [NEVER_FIRES, IN_ORDER]
+    assert not check(Watched(), promises, bound=BOUND, max_states=3, checkpoints=tmp_path).is_complete
+    resumed = check(Watched(), promises, bound=BOUND, checkpoints=tmp_path, resumes=True)
+    assert (outcomes(resumed), resumed.statistics.states) == ([Outcome.VIOLATED, Outcome.HOLDS], 12)
+
+
+@pytest.mark.slow
+def test_the_automatic_search_finds_the_bound_and_the_timeout():
+    found = climb(Watched(), [NEVER_FIRES], max_work=3, quick=True, workers=1)
+    bug = found["fired"].breaks[0]
+    assert (bug.combination.faults, trace_of(bug).states[-1]["watch"].fired) == ({}, True)
