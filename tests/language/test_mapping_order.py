@@ -12,7 +12,9 @@ from everyway import (
     Node,
     Outcome,
     Protocol,
+    Shared,
     System,
+    action,
     always,
     check,
     choice,
@@ -158,6 +160,22 @@ def test_a_step_that_changes_only_the_order_is_refused():
 
     with pytest.raises(ModelError, match=REFUSAL):
         check(Cache(), never_in_order("ba"))
+
+
+@frozen
+class SharedReplies(Shared):
+    def variables(self):
+        return {"replies": frozendict()}
+
+    @action
+    def reply(self, now):
+        now.replies = now.replies | {now.pick(["a", "b"]): 1}
+
+
+@pytest.mark.parametrize("engine", ["auto", "reference"])
+def test_a_shared_variable_is_refused_by_name(engine):
+    with pytest.raises(ModelError, match=r"the variable replies is a \w+ with the order"):
+        check(SharedReplies(), always(lambda now: len(now.replies) < 3), engine=engine)
 
 
 def loops_over_a_copy(node):

@@ -27,9 +27,10 @@ from everyway.invariants.machinery.message_reads import messages_read
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
 from everyway.language.action import Action
 from everyway.language.fairness import fairness_classes
-from everyway.language.purity.equality import refuse_difference
+from everyway.language.purity.equality import difference_of, refuse_difference
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.timeout_steps import describe_held
+from everyway.language.shared import State
 from everyway.language.system import System
 from everyway.language.transition_system import (
     SearchedSystem,
@@ -180,8 +181,13 @@ class Exploration(ReferenceGraph, Visitor):
 
     def on_known_state(self, number: int, state: Any) -> None:
         """Raise ``ModelError`` if a state can be told apart from the one that it equals."""
-        if self._checks_states:
-            refuse_difference(self.states[number], state, "the state")
+        first = self.states[number]
+        if not self._checks_states or difference_of(first, state) is None:
+            return
+        if isinstance(state, State):
+            for name in state:
+                refuse_difference(first[name], state[name], f"the variable {name}")
+        refuse_difference(first, state, "the state")
 
     def on_step(self, source: int, action: Any, target: int) -> None:
         """Count a step, and evaluate the properties on it."""
