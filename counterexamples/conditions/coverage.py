@@ -14,6 +14,7 @@ from everyway.language.semantics.behaviour import Invocation, _arguments
 from everyway.language.shared import Shared, acts
 from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem, TransitionSystem, initial_nodes
+from everyway.support.early_end import must_end_early
 from everyway.support.errors import ModelError
 
 from .calls import probing, runs_production_code, users_lines
@@ -53,7 +54,7 @@ def lines_never_run(system: System | Shared) -> tuple[SourceLine, ...]:
     calls = _repeat_handlers(system) if isinstance(system, System) else _repeat_actions(system)
     with probing(system), logging_conditions() as log, suppress(ModelError):
         for count in accumulate(calls):
-            if missing <= log.executed or count > MAX_CALLS:
+            if missing <= log.executed or count > MAX_CALLS or must_end_early():
                 return ()
             log.stack.clear()
         return users_lines(missing - log.executed)

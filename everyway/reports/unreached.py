@@ -11,6 +11,8 @@ from attrs import evolve
 
 from everyway.api.report import Report
 from everyway.explorer import Check, Limits, Outcome, Statistics
+from everyway.explorer.control.check_limits import CheckLimits
+from everyway.explorer.control.deadline import ending_early_at
 from everyway.language import EverywayError, Shared, System
 from everyway.language.transition_system import TransitionSystem, model_of
 
@@ -81,7 +83,8 @@ def _measure(check: Check, statistics: Statistics) -> tuple[SourceLine, ...]:
 
     # The reduced search uses a system of its own, and the ranks of MPI share the calls.
     has_made_all_calls = statistics.engine in ("", "diagrams") and statistics.processes <= 1
-    return lines_never_run(check.system) if has_made_all_calls else ()
+    with ending_early_at(CheckLimits.of(check.limits, time.monotonic() - statistics.seconds)):
+        return lines_never_run(check.system) if has_made_all_calls else ()
 
 
 def _describe(lines: tuple[SourceLine, ...], scope: str = "") -> list[str]:

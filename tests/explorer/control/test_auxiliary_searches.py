@@ -46,6 +46,8 @@ from everyway.explorer.safeguards.stalls.persistence import persists
 from everyway.invariants.machinery.property import Property
 from everyway.language.semantics.behaviour import Behaviour
 from everyway.language.semantics.bound import Bound
+from everyway.reports.run_page import run_page
+from everyway.reports.unreached import unreached_lines
 from everyway.testing import assert_holds
 
 MAX_BYTES, MAX_SECONDS = 1 << 40, 10_000
@@ -155,6 +157,15 @@ def reported(method, *arguments, **options):
     return run
 
 
+def described(describe, *arguments):
+    def run():
+        report = single(*arguments)()
+        with interruptible(), CheckLimits(MAX_BYTES).applied():  # as on the command line
+            describe(report)
+
+    return run
+
+
 def reduced():
     with patch("everyway.explorer.portfolio.routes.SMALL_STATES", 0):
         single(Retries(5), FEW, reduce=True)()
@@ -246,6 +257,9 @@ SEARCHES = [
     Row("steps.shrink_path", reduced),
     Row("shrunk_violations.lower_given_faults", automatic("2pc", "non-blocking", crashes=2)),
     # Explanations.
+    Row("coverage.lines_never_run", described(unreached_lines, Retries(5), SAFE), is_aborted=False),
+    Row("space.Space.explore", described(run_page, Retries(2), SAFE)),
+    Row("run_page._roles", described(run_page, Retries(2), SAFE)),
     Row("repairs._decide", command("2pc --participants 1 --crashes 1 --restarts 1")),
     Row("explanation._needs", reported("explanation", "2pc", "non-blocking", crashes=1)),
     Row("explanation._steps", reported("explanation", Retries(5), FEW)),
@@ -274,7 +288,12 @@ class Intercepted:
         self._patch = monkeypatch
         self.calls = 0
         self.was_aborted = False
-        for owner, name in [(System, "steps"), (Behaviour, "_outcomes"), (Property, "judge")]:
+        for owner, name in [
+            (System, "steps"),
+            (Behaviour, "_outcomes"),
+            (Behaviour, "_run_handler"),
+            (Property, "judge"),
+        ]:
             monkeypatch.setattr(owner, name, self._intercepting(getattr(owner, name)))
 
     def _intercepting(self, method):
