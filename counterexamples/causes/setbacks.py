@@ -62,9 +62,7 @@ def find_setbacks(
         branching = _branching_steps(system, whole, own_steps) if own_steps else []
         setback = setback or _refusal(whole, own_steps, branching)
         if setback is None and found:
-            # If the run ends with its crash, the other nodes have already begun to wait.
-            ends_with_crash = not steps and trace.steps[-1].crashed
-            setback = _dead_end(system, trace, 0 if ends_with_crash else owed_from)
+            setback = _dead_end(system, trace, owed_from)
         if setback is None and goes_on and may_search:
             setback = _detour(whole, steps, prospects)
         if setback is None and whole.repeated and branching:
@@ -165,7 +163,9 @@ def _dead_end(system: TransitionSystem, trace: Trace, after: int) -> Setback | N
     last_steps = {step.node: step for step in trace.steps[after:] if step.node and not step.is_ignored}
     with suppress(*_UNKNOWN):
         for step in sorted(last_steps.values(), key=lambda step: -step.number):
-            if not (step.sent or step.crashed) and _branching_steps(system, trace, [step]):
+            # A node that records a reply and waits for the others, which a fault has stopped, does nothing wrong.
+            is_waiting = step.kind is Kind.DELIVERY and any(other.is_fault for other in trace.steps)
+            if not (step.sent or step.crashed or is_waiting) and _branching_steps(system, trace, [step]):
                 note = f"{step.node} takes a branch that sends nothing."
                 return Setback(step.number, SetbackKind.REFUSAL, note)
     return None

@@ -14,6 +14,7 @@ from everyway.api.shown_breaks import (
     break_to_show,
     breaks_despite_repairs,
     breaks_to_show,
+    bugs_to_show,
     is_confirmed,
     needs_lasting_fault,
     only_lacks_majority,
@@ -28,6 +29,7 @@ from everyway.reports.dead_nodes import advise_on_ignored_repairs, advise_on_rep
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
+from everyway.reports.frontier_scope import scope_sections
 from everyway.reports.frontier_table import cell, columns, footnotes, rows, title
 from everyway.reports.frontier_verdict import describe_open_cells, describe_outcome, what_breaks
 from everyway.reports.frontier_wording import (
@@ -51,7 +53,6 @@ from everyway.reports.unreached import describe_unreached_in
 from everyway.reports.wording import KNOWN_LIMIT_MARK
 
 from .frontier_grid import mark_of, table_lines
-from .frontier_scope import scope_sections
 from .options import ReportOptions
 from .summary import (
     KNOWN_LIMIT_STYLE,
@@ -255,6 +256,8 @@ def _results(
         yield ResultLine(mark, style, name, f"known limit: {what_breaks(standing.known_limits[:1], 'it')}")
         return
     is_short &= has_row or bool(standing.breaks)
+    if is_short and has_row and any(run.verdict.stall for run in drawn):
+        drawn = [*drawn, *bugs_to_show(frontier)[:1]]  # its row and the ending have this bug
     for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
         if kind is not LineKind.KNOWN_LIMIT:
             lead = " " if (standing.breaks or standing.unconfirmed) and kind is LineKind.PLAIN else mark

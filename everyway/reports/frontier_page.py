@@ -56,7 +56,7 @@ _MEANINGS = {
 }
 _STYLE = """
 .frontier { max-width: 1440px; margin: 0 auto; padding: 18px 28px; border-bottom: 1px solid var(--line);
-  overflow-wrap: anywhere;
+  display: block; overflow-wrap: anywhere;
   & h1 { font-size: 1.3rem } & h2 { font-size: 1.05rem } & p { margin: .3rem 0 } & .verdict { font-weight: bold }
   & .soft { color: var(--soft) } & .bad { color: var(--fault) } & .limit { color: light-dark(#8a3ab0, #d9a3f5) }
   & :is(.table, .picture) { overflow-x: auto } & table { width: auto; table-layout: auto; font-size: inherit }

@@ -106,6 +106,8 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
         yield f"Partly checked: no bug found{scope}, but {doubt}" if doubt else f"No bug found{scope}"
     if frontier.known_limits and stall is None:
         yield f"{_known_limits(frontier)}, as the model declares"
+    elif declared := [one for one in frontier.standings if one.stalls and one.outcome is Outcome.HOLDS]:
+        yield f"faults that the model excludes stall {_names(declared)}"
     for standing in frontier.standings:
         if standing.despite_repairs is not None and standing.despite_repairs.is_mistake:
             yield f"in spite of repairs, {what_breaks([standing.despite_repairs], _names([standing]))}"
@@ -159,7 +161,9 @@ def describe_open_cells(frontier: Frontier) -> str:
     """Return what is left undecided of the promises that hold without faults; empty if nothing is."""
     standings = [one for one in frontier.standings if one.property.kind is not PropertyKind.POSSIBLE]
     cells = [(kind, cell(standing, kind)) for kind in columns(frontier) for standing in standings]
-    kinds = list(dict.fromkeys(plural(kind) for kind, known in cells if known.is_open))
+    kinds = list(
+        dict.fromkeys(plural(kind) for kind, known in cells if known.is_open and not known.stalls_at)
+    )
     if kinds:
         return f"{enumerated(kinds) if len(kinds) <= MAX_NAMED else f'{len(kinds)} kinds of faults'} are undecided"
     if partial := [standing for standing in standings if standing.is_partial]:

@@ -303,8 +303,6 @@ def describe_standing(
     described = bugs[:MAX_LISTED]
     if is_beside_table:
         described = [bug for bug in bugs if bug in drawn] or bugs[:1]
-        if any(run.verdict.stall and run.verdict.property.name == standing.property.name for run in drawn):
-            described = []  # the ending names its bug
     for one in described:
         if one not in drawn:
             yield f"broken {describe(one)}", LineKind.BUG

@@ -245,12 +245,10 @@ class Unanimous(Protocol):
         return {"leader": Collector(), "A": Worker(), "B": Worker()}
 
 
-def test_a_wait_that_precedes_the_final_crash_is_marked():
-    trace = counterexample(Unanimous(), leader_finishes, crashes=1)
-    assert [setback.note for setback in trace.setbacks] == [
-        "leader takes a branch that sends nothing.",
-        UNREACHABLE,
-    ]
+@pytest.mark.parametrize("fault", ["crashes", "losses"])
+def test_counting_a_reply_is_not_marked_if_a_fault_stops_the_other(fault):
+    trace = counterexample(Unanimous(), leader_finishes, **{fault: 1})
+    assert [setback.note for setback in trace.setbacks] == [UNREACHABLE]
 
 
 class PassiveLeader(Leader):

@@ -13,9 +13,10 @@ from everyway.explorer import Outcome, Waits
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
 from everyway.explorer.verdict import HEAL_SCOPE
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.reports.frontier_table import rows
-from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.frontier_wording import (
+
+from .frontier_table import rows
+from .frontier_verdict import describe_outcome
+from .frontier_wording import (
     also_tried,
     describe_design,
     exempt_nodes,
@@ -26,7 +27,7 @@ from everyway.reports.frontier_wording import (
     skipped_searches,
     untried_faults,
 )
-from everyway.reports.scope import describe_restrictions, other_assumptions
+from .scope import describe_restrictions, other_assumptions
 
 MAX_LINES = 3
 TEXT_WIDTH = 68

@@ -1,0 +1,112 @@
+"""The ending of plain ``check`` tells its exit code, and the table hides no doubt."""
+
+import math
+
+import pytest
+from attrs import evolve, frozen
+from testkit.transfer import Careful
+
+from everyway import Fairness, Node, Protocol, assume, choice, climb, durable, leads_to, recoverable, restart
+from everyway.reports.dead_nodes import advise_on_repairs
+from everyway.reports.frontier_json import exit_code
+from everyway.reports.frontier_table import cell, columns, footnotes
+from everyway.reports.frontier_verdict import describe_outcome
+
+
+def search(model, max_work=2, **options):
+    return climb(model, within=math.inf, max_work=max_work, workers=1, quick=True, **options)
+
+
+@pytest.mark.parametrize(
+    ("changes", "code", "beginning"),
+    [
+        ({}, 0, "Partly checked: no bug found, but "),
+        ({"is_strict": True}, 1, "With --strict, undecided faults fail the check; "),
+        ({"is_interrupted": True}, 130, "Interrupted: no bug found so far"),
+    ],
+)
+def test_the_first_words_tell_the_exit_code(changes, code, beginning):
+    found = evolve(search(Careful(), max_work=1e-9), **changes)
+    assert (exit_code(found), describe_outcome(found)[: len(beginning)]) == (code, beginning)
+    assert describe_outcome(found).count(".") == 1
+
+
+@frozen
+class Clock(Node):
+    """Raises an error beyond the bound, but only after its second restart."""
+
+    ticks: int = durable(0)
+    boots: int = durable(0)
+
+    @choice
+    def tick(self):
+        if self.boots == 2 and self.ticks == 7:
+            raise OverflowError
+        return self.become(ticks=self.ticks + 1)
+
+    @restart
+    def boot(self):
+        return self.become(boots=min(2, self.boots + 1))
+
+
+class Ticking(Protocol):
+    fairness = Fairness(restarts="weak")
+
+    def nodes(self):
+        return {"clock": Clock()}
+
+    def promises(self):
+        return [
+            leads_to(
+                lambda world: world["clock"].ticks > 0,
+                lambda world: world["clock"].ticks % 4 == 0,
+                name="chimes",
+            )
+        ]
+
+
+@pytest.mark.slow
+def test_a_cell_does_not_hide_the_doubt_of_a_larger_budget():
+    found = search(Ticking(), bound="clock.ticks=5")
+    assert cell(found["chimes"], "restarts").text == "ok to 1"
+    [(note, _)] = footnotes(found["chimes"], columns(found), is_verbose=False)
+    assert note.startswith("with 2 crashes with restart, some ")
+    assert note.endswith("beyond it")
+
+
+@frozen
+class Member(Node):
+    is_candidate: bool = False
+    term: int = durable(0)
+
+    @choice
+    def campaign(self):
+        if self.is_candidate:
+            return self.become(term=self.term + 1)
+
+
+class Candidate(Member):
+    can_crash = False
+
+
+class Election(Protocol):
+    def nodes(self):
+        return {"A": Candidate(is_candidate=True), "B": Member(), "C": Member()}
+
+    def promises(self):
+        return [recoverable(lambda world: len(world.live(Member)) > 1, name="has quorum")]
+
+
+@pytest.mark.slow
+def test_the_assumption_for_a_stall_with_a_dead_majority_is_enough():
+    class Modest(Election):
+        assumes = (assume("has quorum", crashes=1),)
+
+    found = search(Election(), bound="A.term=2")
+    assert (exit_code(found), list(advise_on_repairs(found))[1:]) == (3, ['assume("has quorum", crashes=1)'])
+    found = search(Modest(), bound="A.term=2")
+    assert (exit_code(found), describe_outcome(found)) == (
+        0,
+        "No bug found while A.term ≤ 2, assuming that A does not crash; "
+        'faults that the model excludes stall "has quorum".',
+    )
