@@ -11,9 +11,11 @@ from typing import Any
 
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import Property
-from everyway.language.action import Action
+from everyway.language.action import Action, Kind
 from everyway.language.message import Envelope
+from everyway.language.semantics.due_timeouts import keep_due_if_idle, without_due
 from everyway.language.semantics.livelocks import LookaheadLimitError
+from everyway.language.semantics.node_steps import ordinary_steps
 from everyway.language.semantics.runs import (
     Transition,
     needs_lookahead,
@@ -22,14 +24,25 @@ from everyway.language.semantics.runs import (
     steps_like,
     trigger_of,
 )
+from everyway.language.semantics.timeout_steps import delays_timeouts, premature_timeouts
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
+from everyway.language.world import World
 from everyway.support.errors import ModelError
 
 from .violations import SAFETY, ViolationTest
 
 FIRST_LOOKAHEAD_STATES, LATER_LOOKAHEAD_STATES = 3_000, 100
 """The size of the look-ahead for one timeout, before and after one has exceeded it. The state space may be infinite."""
+
+
+def _early_timeouts_like(system: System, state: World, wanted: Action) -> list[Transition]:
+    """Return the enabled early timeouts with the trigger of an action, without computing all other steps."""
+    world = without_due(state)
+    if not any(delays_timeouts(system, world, *step) for step in ordinary_steps(system, world)):
+        return []
+    steps = keep_due_if_idle(state, premature_timeouts(system, world, are_clocked=False))
+    return [step for step in steps if trigger_of(step[0]) == trigger_of(wanted)]
 
 
 class Replayer:
@@ -119,6 +132,10 @@ class Replayer:
         system = self._system
         if not isinstance(system, System):
             return steps_like(system, state, wanted)
+        if wanted.kind is Kind.TIMEOUT and wanted.is_false and not wanted.crashed:
+            early = _early_timeouts_like(system, state, wanted)
+            if early:  # no late timeout would be as similar, so the look-ahead is not needed
+                return early
         try:
             with system.bottom_components.limited_to(self._max_lookahead):
                 return steps_like(system, state, wanted)
