@@ -131,13 +131,16 @@ def describe_progress(search: Progress, *, command_has_quick: bool = True) -> st
         f"{max(0, search.within - search.seconds):.0f} s left" if has_deadline else f"{search.seconds:.0f} s"
     )
     if search.looks_for:
-        ways = "Ctrl-C or --quick" if command_has_quick and not _model_takes_quick(search) else "Ctrl-C"
+        may_add_quick = command_has_quick and not (search.is_quick or _model_takes_quick(search))
+        ways = "Ctrl-C or --quick" if may_add_quick else "Ctrl-C"
         return f"{clock} · looking for {search.looks_for} · {ways} skips this"
     return " · ".join([clock, search.stage, counted(search.checks, "check"), "Ctrl-C reports now"])
 
 
 def describe_next_step(search: Progress) -> str:
     """Return what a search looks for after its table, for output that has no status line."""
+    if search.is_quick:
+        return f"Now looking for {search.looks_for} ..."
     raisable = [axis for axis in search.axes if axis.is_parameter and axis.usual < axis.highest]
     has_sizes = any(type(axis.value(axis.usual)) is int for axis in raisable)
     places = "in mixed faults and larger sizes" if has_sizes else "under mixed faults"

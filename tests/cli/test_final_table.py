@@ -2,8 +2,10 @@
 
 import pytest
 from attrs import frozen
+from testkit.planning import keep_stages
 
 from everyway import Node, Protocol, always, assume, parameter, recoverable
+from everyway.automatic.frontier.planning import plan
 from everyway.cli.terminal import results
 
 
@@ -52,6 +54,21 @@ def test_a_later_bug_corrects_its_row(everyway):
     assert "✗ few" in changed
     assert "several" not in changed
     assert changed.endswith('Bug found: "few" is broken without faults (members = 4).\n')
+
+
+@pytest.mark.slow
+def test_a_quick_search_prints_its_table_before_it_looks_beyond_the_bound(everyway, monkeypatch):
+    def next_stage(state):
+        yield []
+        print("the next stage", file=results())
+
+    keep_stages(monkeypatch, "single faults", "long runs")
+    late = plan.STAGES[-1]._replace(batches=next_stage, is_quick_if=lambda _: True)
+    monkeypatch.setattr(plan, "STAGES", [plan.STAGES[0], late])
+    result = everyway("check", f"{__file__}:Group", "--on", 1, "--quick", "-p", "several")
+    before, after = result.stdout.split("the next stage")
+    assert (before.count("✓ several"), after.count("✓ several")) == (1, 0)
+    assert result.stderr == "Now looking for bugs beyond the bound ...\n"
 
 
 def test_a_bug_without_faults_has_no_table(everyway):

@@ -108,7 +108,7 @@ class Plan:
             state.scale = scale
             for stage in filter(self._is_wanted, self.stages):
                 self.stage, state.is_about_table = stage.name, not stage.looks_for
-                self.looks_for = "" if state.is_quick or state.has_open_cells else stage.looks_for
+                self.looks_for = "" if state.has_open_cells else stage.looks_for
                 self.is_table_final |= bool(self.looks_for) and budget_scale <= 1
                 yield from state.for_slices(stage.slices, stage.batches(state))
             if state.is_quick and not state.has_open_cells:

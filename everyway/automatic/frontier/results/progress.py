@@ -26,6 +26,7 @@ class Progress:
         self.seconds, self.within = climb.seconds, climb.within
         self.stage, self.looks_for = climb.plan.stage, climb.plan.looks_for
         self.has_counterexample, self.has_final_table = climb.has_counterexample, climb.has_final_table
+        self.is_quick = climb.plan.state.is_quick
         self.work = climb.budget.used
         self.stuck_call = climb.stuck_call
         self.growing = [part.name for part in climb.evidence.bounding.parts]
