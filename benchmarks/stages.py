@@ -12,6 +12,7 @@ from __future__ import annotations
 import argparse
 import json
 import math
+import statistics
 import time
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
@@ -37,6 +38,7 @@ ROOT = Path(__file__).resolve().parents[1]
 OWN_DESIGNS = ("tests/designs/drafts", "tests/designs/pairs", "benchmarks/designs", "benchmarks/mistakes.py")
 COLUMNS = ("work", "seconds", "bugs", "cells", "raised")
 """``cells`` got their first answer. ``raised`` counts their later changes."""
+OUTLIER_FACTOR = 3
 
 
 class Ledger:
@@ -123,6 +125,26 @@ def print_totals(results: Iterable[dict[str, Any]]) -> None:
         print(f"{stage:22}" + "".join(f"{total[column]:9.0f}" for column in COLUMNS))
 
 
+def total_of(result: dict[str, Any], column: str) -> float:
+    """Return the sum of one column over the stages of a design."""
+    return math.fsum(row[column] for row in result["stages"].values())
+
+
+def seconds_per_unit(result: dict[str, Any]) -> float:
+    """Return the CPU seconds for each unit of work. Less than one unit counts as one, as it is mostly start-up."""
+    return total_of(result, "seconds") / max(1, total_of(result, "work"))
+
+
+def print_outliers(results: Iterable[dict[str, Any]]) -> None:
+    """Print the median CPU time of a unit of work, and the designs whose work is counted far too low."""
+    rates = {Path(result["design"]).name: seconds_per_unit(result) for result in results}
+    usual = statistics.median(rates.values() or [0])
+    print(f"\nmedian {usual:.1f} s/unit")
+    for name, rate in rates.items():
+        if rate > OUTLIER_FACTOR * usual:
+            print(f"{name:42} {rate:4.1f} s/unit, over {OUTLIER_FACTOR} times the median")
+
+
 def main() -> None:
     """Print one line for each design, and then the totals."""
     parser = argparse.ArgumentParser(
@@ -148,14 +170,13 @@ def main() -> None:
         except EverywayError as error:
             print(f"{Path(design).name:42} {str(error).splitlines()[0]}", flush=True)
             continue
-        work, seconds = (
-            sum(row[column] for row in result["stages"].values()) for column in ("work", "seconds")
-        )
-        cost = f"work {work:5.1f} {seconds:5.1f} s"
+        work, seconds = total_of(result, "work"), total_of(result, "seconds")
+        cost = f"work {work:5.1f} {seconds:5.1f} s {seconds_per_unit(result):4.1f} s/unit"
         print(f"{Path(design).name:42} {result['outcome']:8} {cost}  {result['bug_stage']}", flush=True)
         if options.log:
             options.log.write_text(json.dumps(results), encoding="utf-8")
     print_totals(results.values())
+    print_outliers(results.values())
 
 
 if __name__ == "__main__":
