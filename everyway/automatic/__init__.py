@@ -2,6 +2,7 @@
 
 - ``frontier/``: the automatic choice of bounds, which plain ``everyway check`` and ``climb`` use.
 - ``novelty/``: a heuristic search for violations that lie too deep for an exhaustive one.
+- ``rounds/``: samples runs with several terms, views or ballots, one round of messages at a time.
 - ``mutation/``: mutation testing, which ``strength`` uses.
 - ``link_work.py``: the work for links with many values, which the first two count against their budgets.
 """

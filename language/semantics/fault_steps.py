@@ -72,10 +72,15 @@ def _message_faults(system: Configuration, world: World) -> Iterator[tuple[Actio
             if may_lose and system.may_strike("losses", envelope):
                 yield from losses(system, world, envelope)
             if may_duplicate and system.may_strike("duplicates", envelope):
-                for number, more in enumerate(system.link(world, *envelope.ends).repeated(envelope)):
-                    copied = spend_fault(with_link(system, world, *envelope.ends, more), "duplicates")
-                    action = Action(Kind.DUPLICATION, envelope=envelope, outcome=number)
-                    yield with_observation(system, world, action, copied)
+                yield from duplications(system, world, envelope)
+
+
+def duplications(system: Configuration, world: World, envelope: Envelope) -> Iterator[tuple[Action, World]]:
+    """Yield the ways in which the network may duplicate a message."""
+    for number, more in enumerate(system.link(world, *envelope.ends).repeated(envelope)):
+        copied = spend_fault(with_link(system, world, *envelope.ends, more), "duplicates")
+        action = Action(Kind.DUPLICATION, envelope=envelope, outcome=number)
+        yield with_observation(system, world, action, copied)
 
 
 def losses(system: Configuration, world: World, envelope: Envelope) -> Iterator[tuple[Action, World]]:

@@ -65,7 +65,7 @@ WORK_PER_EVALUATION = 6e-5
 
 @frozen
 class Sample:
-    """A run that violates a property, according to the tables."""
+    """A run that violates a property, and has not been replayed yet."""
 
     property_name: str
     start: int

@@ -25,6 +25,7 @@ from everyway import (
     restart,
     timeout,
 )
+from everyway.automatic.frontier.knowledge import bounding
 from everyway.automatic.frontier.planning import plan
 from everyway.reports.frontier_table import cell
 
@@ -163,6 +164,7 @@ class Case:
     quick: bool = True
     limits: dict = field(factory=dict)
     reduces: bool = True
+    first_rises: int = bounding.FIRST_RISES
 
 
 RETRIES = model_of({"S": Retrier(), "R": Sink()})
@@ -198,10 +200,11 @@ CASES = {
         WIDE, safety(), holds(losses=1), False, TIGHTER | {"PROBES": 0, "DEEP_WORK": 0.3}, reduces=False
     ),
     "smaller instances": Case(
-        model_of(dials(9)),
+        model_of(dials(6)),
         safety(),
         holds(),
-        limits=TIGHT | {"CELL_WORK": 0.3, "QUICK_RETRY_WORK": 0.3, "PROBES": 0},
+        limits=TIGHT | {"CELL_WORK": 0.3, "QUICK_RETRY_WORK": 0.3, "PROBES": 0, "EARLY_ROUNDS_WORK": 0},
+        first_rises=3,
         reduces=False,
     ),
     "any number of faults": Case(model_of(pings() | dials(1, 1)), progress(), has_cell("restarts", "any")),
@@ -280,6 +283,7 @@ def test_each_stage_has_a_case():
 def test_the_answer_is_lost_or_late_without_the_stage(monkeypatch, request, stage):
     case = CASES[stage]
     set_limits(monkeypatch, **case.limits)
+    monkeypatch.setattr(bounding, "FIRST_RISES", case.first_rises)
     if not case.reduces:
         request.getfixturevalue("without_reduced_search")
     work = work_until_answer(case)

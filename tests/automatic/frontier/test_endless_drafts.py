@@ -158,7 +158,7 @@ def test_growth_is_no_reason_once_the_part_has_a_bound(monkeypatch, bounded, rea
     bounding = Bounding()
     bounding.is_enabled, bounding.parts = True, (GrowingPart(bounded, (0, 1)),)
     ended = SimpleNamespace(
-        evidence=SimpleNamespace(boundary_notes={}, properties={}, bounding=bounding),
+        evidence=SimpleNamespace(boundary_notes={}, properties={}, bounding=bounding, axes=()),
         history=SimpleNamespace(unfinished_bounds={}),
     )
     assert undecided._limit_reached(ended, (1,)) == reason

@@ -28,13 +28,14 @@ from everyway.automatic.frontier.checks.work import Effort, work_of
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.planning.requests import MAX_DEPTH, History, Request
 from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
-from everyway.automatic.frontier.planning.stages import samples, table
+from everyway.automatic.frontier.planning.stages import bounds, samples, table
 from everyway.automatic.frontier.planning.state import VERDICT_WORK
 from everyway.automatic.frontier.results.merging import frontier_of, preview_of
 from everyway.cli.program import app
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.probe import probe_growth
+from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.verdict import Verdict, Waits
 from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.reports.frontier_json import as_json
@@ -43,8 +44,9 @@ from everyway.reports.frontier_table import cell, columns, footnotes
 
 @frozen
 class Server(Node):
-    """After a restart in its second term, it has thousands of states."""
+    """After a restart in its third term, it has thousands of states."""
 
+    large_term = 3
     term: int = durable(0)
     repairs: tuple = durable(())
 
@@ -54,7 +56,7 @@ class Server(Node):
 
     @restart
     def recover(self):
-        return self.become(repairs=(False,) * 12) if self.term == 2 else None
+        return self.become(repairs=(False,) * 12) if self.term == self.large_term else None
 
     @choice
     def repair(self):
@@ -90,29 +92,66 @@ def without_the_first_unbounded_search(monkeypatch):
     monkeypatch.setattr(samples, "search_without_bound", lambda *_: iter(()))
 
 
+@pytest.fixture
+def from_level_three(monkeypatch):
+    monkeypatch.setattr("everyway.automatic.frontier.knowledge.bounding.FIRST_RISES", 3)
+
+
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_reduced_search")
+def test_no_cell_passes_with_a_counter_that_rises_only_once(monkeypatch):
+    monkeypatch.setattr(Server, "large_term", 2)
+    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
+    set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
+    found = climb(Terms(), LiveTerms().promises(), within=math.inf, max_work=100, workers=1)
+    cells = [cell(standing, "restarts").text for standing in found.standings]
+    assert (found.bound.argument, cells) == ("server.term=2", ["?", "?"])
+
+
+@pytest.mark.parametrize(("model", "expected"), [(Terms, set()), (LiveTerms, {(1, True)})])
+def test_one_rise_is_searched_only_for_failures_of_progress(model, expected):
+    state = Climb(model(), CheckTemplate(None, ())).plan.state
+    evidence = state.evidence
+    evidence.bounding.add_growth(state.space.default, NO_BOUND, probe_growth(evidence.check.system).parts)
+    requests = [
+        state.history.with_bound(one) for batch in table.try_smaller_instances(state) for one in batch
+    ]
+    assert {(request.rises, request.ignores_passes) for request in requests} == expected
+
+
+def test_the_reduced_search_tries_four_terms_under_delays_alone():
+    state = Climb(Terms(), CheckTemplate(None, ())).plan.state
+    evidence = state.evidence
+    evidence.bounding.add_growth(state.space.default, NO_BOUND, probe_growth(evidence.check.system).parts)
+    requests = [request for batch in bounds.raise_late(state) for request in batch]
+    reduced = [(request.config, request.rises) for request in requests if request.method is Method.REDUCED]
+    delays = state.space.with_any(["losses", "partitions", "premature"])
+    assert reduced == [(delays, 3), (delays, 4)]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_reduced_search", "from_level_three")
 def test_a_large_cell_gets_a_smaller_bound_and_the_others_keep_theirs(monkeypatch):
     keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
     set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
     found = climb(Terms(), within=math.inf, max_work=100, workers=1)
     standing = found["natural"]
-    assert (found.bound.argument, cell(standing, "restarts").text) == ("server.term=1", "ok to 1")
+    assert (found.bound.argument, cell(standing, "restarts").text) == ("server.term=2", "ok to 1")
     assert [text for text, _ in footnotes(standing, columns(found))] == [
-        "under one crash, it holds even while server.term ≤ 2"
+        "under one crash, it holds even while server.term ≤ 3"
     ]
     wider = as_json(found)["promises"][0]["wider"]
     assert "restarts" not in wider["survives"]
     assert check(Terms(), crashes=1, bound=wider["bound"])["natural"].outcome is Outcome.HOLDS
     assert found.notices == (
-        "some checks of 'natural' were too large for server.term ≤ 2. "
+        "some checks of 'natural' were too large for server.term ≤ 3. "
         "The smaller bound may leave no room for a bug; allow more with --max-work",
     )
     assert evolve(found, is_strict=True).outcome is Outcome.VIOLATED
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_reduced_search")
+@pytest.mark.usefixtures("without_reduced_search", "from_level_three")
 def test_a_bug_that_the_smaller_bound_hides_is_outside_every_claim(monkeypatch):
     keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
     replace_stage(monkeypatch, "single faults", lambda state: iter([state.samples([state.space.default])]))

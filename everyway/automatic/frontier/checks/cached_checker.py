@@ -13,8 +13,10 @@ from typing import Any
 from attrs import asdict, evolve
 
 from everyway.automatic.frontier.space.inference import parts_read
-from everyway.automatic.frontier.space.novelty_schedule import Attempt
+from everyway.automatic.frontier.space.novelty_schedule import Attempt, ByRounds
 from everyway.automatic.novelty.search import NoveltySearch
+from everyway.automatic.novelty.strategy import Strategy
+from everyway.automatic.rounds.search import RoundSearch
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.early_timeouts import (
     waiting_promises,
@@ -215,7 +217,7 @@ class CachedChecker:
         if samples_predicates and decision.has_user_code and (search.is_complete or result.broken):
             sample_size = min(search.statistics.states, MAX_FIRST_STATES + MAX_WALK_STATES)
             effort = evolve(effort, purity_cases=sample_size * len(check.properties))
-        effort = effort.with_extra_work(search.probing_work + decision.work_beyond)
+        effort = effort.with_extra_work(search.probing_work + search.repeated_work + decision.work_beyond)
         is_out_of_work = result.stopped_by == StopReason.MAX_STATES and search.max_work < math.inf
         return evolve(
             result,
@@ -233,11 +235,25 @@ class CachedChecker:
     def run_attempt(
         self, attempt: Attempt, faults: Faults, limits: Limits, on_progress: ProgressCallback | None = None
     ) -> CheckResult:
-        """Run an attempt of the novelty search on the same tables. Raises ``ModelError`` as ``run`` does."""
+        """Run a search by rounds, or a novelty search on the same tables. Raises ``ModelError`` as ``run`` does."""
         self.allow(faults)
+        properties = [prop for prop in self.properties if prop.name in attempt.bounds.properties]
+        if isinstance(attempt.strategy, ByRounds):
+            # On the shared system, the next check would repeat all its handler calls to test their purity.
+            system = with_budgets(self._system, faults).again()
+            rounds = RoundSearch(
+                system,
+                properties,
+                attempt.seed,
+                attempt.strategy.base_work,
+                attempt.work,
+                limits,
+                on_progress,
+            )
+            return _attempt_result(attempt, rounds.run())
         search = NoveltySearch(
             self._system,
-            [prop for prop in self.properties if prop.name in attempt.bounds.properties],
+            properties,
             attempt.strategy,
             attempt.seed,
             starts=list(initial_states(self._system, faults)) if isinstance(self._system, System) else None,
@@ -246,16 +262,7 @@ class CachedChecker:
             on_progress=on_progress,
         )
         self._worker = search.advance(attempt.work).worker
-        result = evolve(
-            CheckResult.aborted(search.stopped_by),
-            states=search.statistics.states,
-            effort=Effort(engine_work=search.work),
-            max_work=attempt.work,
-        )
-        if search.sample is None and not search.is_exhausted:
-            return result
-        exhausted = search.effective_strategy if search.is_exhausted else None
-        return AttemptResult(**asdict(result, recurse=False), sample=search.sample, exhausted=exhausted)
+        return _attempt_result(attempt, search, search.effective_strategy if search.is_exhausted else None)
 
     def check_under(self, faults: Faults) -> Check:
         """Return the check under some faults. Its system shares the cached answers of the handlers, and the polls."""
@@ -269,6 +276,20 @@ class CachedChecker:
             getattr(faults, kind) and not getattr(system.faults, kind) for kind in _optional_faults(system)
         ):
             self._system, self._worker = _with_every_fault(system, faults), None
+
+
+def _attempt_result(
+    attempt: Attempt, search: NoveltySearch | RoundSearch, exhausted: Strategy | None = None
+) -> CheckResult:
+    result = evolve(
+        CheckResult.aborted(search.stopped_by),
+        states=search.statistics.states,
+        effort=Effort(engine_work=search.work),
+        max_work=attempt.work,
+    )
+    if search.sample is None and exhausted is None:
+        return result
+    return AttemptResult(**asdict(result, recurse=False), sample=search.sample, exhausted=exhausted)
 
 
 def _with_every_fault(system: System, requested: Faults = NO_FAULTS) -> System:

@@ -63,6 +63,8 @@ class SharedTableSearch(TableSearch):
     largest_sizes: Mapping[str, float] = MappingProxyType({})
     """How far the parts have grown in such a probe."""
     extra_work, _counted_calls = 0.0, 0
+    repeated_work = 0.0
+    """The work of the passes before the present one. It ends only a search that has a counterexample to show."""
 
     def __init__(self, budgets: Faults, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
@@ -71,6 +73,20 @@ class SharedTableSearch(TableSearch):
     def _reset(self) -> None:
         super()._reset()
         self._link_work = LinkWork(self.model, self.tables.channels, partial(self.store.read, "rows"))
+
+    def _finds_new_livelocks(self) -> bool:
+        return self._count_repetition(is_repeated=super()._finds_new_livelocks())
+
+    def _finds_new_retry_cycles(self) -> bool:
+        return self._count_repetition(is_repeated=super()._finds_new_retry_cycles())
+
+    def _count_repetition(self, *, is_repeated: bool) -> bool:
+        """Count a pass that new timeouts make the search repeat. With a counter, each pass may find further ones."""
+        if is_repeated:
+            self.repeated_work += work_of(
+                Effort(self.store.count, self.tally.transitions, self.effort.levels)
+            )
+        return is_repeated
 
     @property
     def effort(self) -> Effort:
@@ -104,6 +120,7 @@ class SharedTableSearch(TableSearch):
             self._count_large_states()
             work = work_of(self.effort, self.known_moves)
             if self._has_counterexample():
+                work += self.repeated_work
                 self.max_work = min(self.max_work, WORK_FACTOR_AFTER_VIOLATION * max(work, WORK_AFTER_BUG))
             if work >= self.probe_work:
                 self.probe_work = PROBE_FACTOR * work

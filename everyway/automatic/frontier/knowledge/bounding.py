@@ -18,8 +18,8 @@ from everyway.explorer.growth.probe import KnownParts
 from everyway.explorer.verdict import Path
 from everyway.language.semantics.bound import MESSAGES, Bound, StateParts
 
-RISES, FIRST_RISES = (1, 2, 3, 4, 6, 8, 12, 16, 24), 2
-"""The levels, and the one to begin with."""
+RISES, FIRST_RISES = (2, 3, 4, 6, 8, 12, 16, 24), 2
+"""The levels, and the one to begin with. A pass at level 1 would mislead: with one term, no leader is replaced."""
 UNBOUNDED = math.inf
 """The level of a search that no bound has pruned."""
 

@@ -16,7 +16,7 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.novelty.search import Sample
 from everyway.explorer.check import Check, find_property
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.safeguards.copies import as_unconfirmed
+from everyway.explorer.safeguards.copies import as_unconfirmed, has_reached_bound
 from everyway.explorer.shrinking.bounds import (
     CheckFactory,
     Counterexample,
@@ -29,7 +29,7 @@ from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import SAFETY, ViolationTest, explain_violation
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit, as_path
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language import EverywayError, System
+from everyway.language import EverywayError, ModelError, System
 from everyway.language.action import is_fault
 from everyway.language.arguments import argument_of
 from everyway.language.faults import FAULTS, Faults
@@ -71,6 +71,39 @@ def add_sample(
     doubt = as_unconfirmed(check.system, Verdict(prop, Outcome.VIOLATED, found.path, is_shortest=False))
     evidence.doubts.add(doubt, *evidence.space.split_copies(_configuration_of(evidence, found)))
     return None
+
+
+def add_sampled_rounds(
+    evidence: Evidence, config: Configuration, sample: Sample, deadline: float
+) -> Configuration | None:
+    """Like ``add_sample``, for a search by rounds. Its run is recorded with the faults that it has, or not at all."""
+    used = _used_by(evidence, config, sample.actions)
+    check = evidence.check_at(used)
+    system, prop = check.system, find_property(sample.property_name, check.properties)
+    try:
+        found = Counterexample(system, prop, sample.replay(system, prop))
+    except ModelError:
+        sample.replay(evidence.check_at(config).system, prop)
+        return None  # the run is real, so the promise reads how many faults are left
+    if not ViolationTest(system, prop).is_violated(found.path):
+        return None
+    if has_reached_bound(system, system.applied_rules):  # only then does ``is_real`` test a trap
+        evidence.withheld.add(evidence.space.parameters_of(used))
+    if not try_until(deadline + 2 * OVERTIME_SECONDS, partial(is_real, evidence, found)):
+        return None
+    return _add_shrunk(evidence, found, deadline)
+
+
+def _used_by(evidence: Evidence, config: Configuration, actions: Sequence[Any]) -> Configuration:
+    """Return a configuration with its fault budgets lowered to those that a run spends."""
+    levels: dict[str, int] = {}
+    for axis, level in zip(evidence.axes, config, strict=True):
+        if axis.is_fault and axis.name == "restarts":  # the nodes that are still down may restart later
+            level = min(level, levels["crashes"])
+        elif axis.is_fault:
+            level = sum(map(FAULTS[axis.name].is_spent_by, actions))
+        levels[axis.name] = max(axis.usual, level) if axis.is_fault else level
+    return tuple(levels.values())
 
 
 def add_with_numbers(
@@ -117,15 +150,7 @@ def add_lowered_stall(
         return None
     if verdict.property.name in evidence.reading_budgets:
         return None
-    actions = [visit.action for visit in doubt.verdict.path[1:]]
-    levels: dict[str, int] = {}
-    for axis, level in zip(evidence.axes, config, strict=True):
-        if axis.name == "restarts":  # the nodes that are still down may restart later
-            level = min(level, levels["crashes"])
-        elif axis.is_fault:
-            level = sum(map(FAULTS[axis.name].is_spent_by, actions))
-        levels[axis.name] = max(axis.usual, level) if axis.is_fault else level
-    lowered = tuple(levels.values())
+    lowered = _used_by(evidence, config, [visit.action for visit in doubt.verdict.path[1:]])
     if lowered == config:
         return config
     system = evidence.check_at(lowered).system
@@ -320,7 +345,15 @@ def _shrink(
 
 def _check_factory(evidence: Evidence, found: Counterexample) -> CheckFactory:
     """Return a factory of checks with the bound on copies that a run belongs to."""
-    return evidence.template_at(_configuration_of(evidence, found)).check
+    template = evidence.template_at(_configuration_of(evidence, found))
+
+    def check_of(model: Any, faults: Faults | None) -> Check:
+        check = template.check(model, faults)
+        if isinstance(found.system, System) and model == found.system.protocol:
+            check.system.reuse_polls(found.system)
+        return check
+
+    return check_of
 
 
 def _limited_checks(evidence: Evidence, found: Counterexample) -> CheckFactory:

@@ -43,7 +43,7 @@ class Request:
     method: Method = Method.EXPLICIT
     width: int = UNLIMITED_WIDTH
     attempt: Attempt | None = None
-    """If there is one, the search is this attempt of the novelty search."""
+    """If there is one, the search is this attempt."""
     ignores_violations: bool = False
     """Whether only the promises that hold are of interest, as in an instance that may be too small to work."""
     omits_progress: bool = False
@@ -60,7 +60,7 @@ class Request:
     allows_jump: bool = field(default=False, eq=False)
     """Whether its level was raised to leave room for a step that makes a counter jump."""
     ignores_passes: bool = field(default=False, eq=False)
-    """Whether only failures are of interest, because its bound excludes a jump that one of its faults causes."""
+    """Whether only failures are of interest, because its bound is too low, as for a jump that a fault causes."""
 
     @classmethod
     def sample(cls, config: Configuration, scale: int = 1) -> Request:
@@ -133,7 +133,8 @@ class History:
         if not self.is_too_large(wide):
             return wide
         # A pass within the narrow bound says nothing about a fault whose effect lies beyond it.
-        return evolve(narrow, ignores_passes=jump > self._longest_jump(self._evidence.space.default))
+        hides_fault = jump > self._longest_jump(self._evidence.space.default)
+        return evolve(narrow, ignores_passes=request.ignores_passes or hides_fault)
 
     def _bound_for(self, request: Request, rises: float) -> Bound:
         """Return the bound of a level. The reduced search gets only its limits on nodes, and so covers more."""

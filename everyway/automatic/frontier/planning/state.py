@@ -72,6 +72,7 @@ class PlanState:
         self.table_work = self.side_work = 0.0
         """The work up to the first try at each cell: the part that measures the size of the model, and the rest."""
         self.has_sampled_single_faults = self.has_sampled_all = self.has_searched_deep = False
+        self.has_sampled_rounds = False
         self.has_tried_faults = False
         """Whether the stages with the default parameters are over, so that a goal which is not reached is a bug."""
         self.novelty, self.schedule_seed = Schedule({}), seed << 8

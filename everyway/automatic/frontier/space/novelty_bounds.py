@@ -51,7 +51,7 @@ def choose_bounds(
     shares: dict[Bounds, float] = defaultdict(float)
     for share, choices in _families(system, axes):
         for weight, changes in choices:
-            found = _within_assumptions(system, axes, changes, properties)
+            found = within_assumptions(system, axes, _levels_after(axes, changes), properties)
             for bounds in found:
                 shares[bounds] += share * weight / len(found)
     return dict(sorted(shares.items(), key=lambda item: -item[1]))
@@ -63,7 +63,7 @@ def bounds_at(
     """Return a configuration with the false alarms that let a model use its raised parameters."""
     changes = {axis.name: level - axis.usual for axis, level in zip(axes, levels, strict=True)}
     _, alarms = _triggers(system, axes)[0]
-    return _within_assumptions(system, axes, {**changes, **alarms}, properties)
+    return within_assumptions(system, axes, _levels_after(axes, {**changes, **alarms}), properties)
 
 
 def _families(system: TransitionSystem, axes: Sequence[Axis]) -> Iterator[tuple[float, Choices]]:
@@ -168,14 +168,17 @@ def _relevant_faults(system: TransitionSystem, axes: Sequence[Axis]) -> list[str
     return [kind for kind in kinds if kind not in free_faults(system)]
 
 
-def _within_assumptions(
-    system: TransitionSystem, axes: Sequence[Axis], changes: Changes, properties: Sequence[str]
-) -> list[Bounds]:
-    """Return a configuration, with the faults reduced to what the assumptions allow for each property."""
-    wanted = {
+def _levels_after(axes: Sequence[Axis], changes: Changes) -> dict[str, int]:
+    return {
         axis.name: max(axis.least, min(axis.usual + changes.get(axis.name, 0), len(axis.values) - 1))
         for axis in axes
     }
+
+
+def within_assumptions(
+    system: TransitionSystem, axes: Sequence[Axis], wanted: Mapping[str, int], properties: Sequence[str]
+) -> list[Bounds]:
+    """Return the wanted level of each axis, with the faults reduced to what each property's assumptions allow."""
     if not isinstance(system, System):
         return [Bounds(tuple(wanted.values()), frozenset(properties))]
     by_levels: dict[tuple[int, ...], set[str]] = defaultdict(set)
@@ -188,7 +191,7 @@ def _within_assumptions(
                 if axis.name == "restarts":
                     limits.append(levels.get("crashes", 0))
                 levels[axis.name] = max(axis.usual, min([levels[axis.name], *limits]))
-        budgets = {axis.name: axis.values[levels[axis.name]] for axis in axes if axis.is_fault}
+        budgets = {axis.name: axis.setting(levels[axis.name]) for axis in axes if axis.is_fault}
         faults: Faults = evolve(system.faults, **budgets)
         # The faults that the user asked for may exceed the assumptions already.
         if all(one.allows(name, faults) for one in assumptions):

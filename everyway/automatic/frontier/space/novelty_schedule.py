@@ -31,11 +31,18 @@ STRATEGIES = (
 
 
 @frozen
+class ByRounds:
+    """The strategy of an attempt that is a ``RoundSearch``."""
+
+    base_work: float
+
+
+@frozen
 class Attempt:
-    """One novelty search."""
+    """One novelty search, or one search by rounds."""
 
     bounds: Bounds
-    strategy: Strategy
+    strategy: Strategy | ByRounds
     seed: int
     work: float
     """When it stops, in the unit of ``NoveltySearch.work``."""

@@ -23,6 +23,7 @@ class SearchKind(Enum):
     SYMBOLIC = "symbolic"
     REDUCED = "reduced"
     NOVELTY = "novelty"
+    """Any ``Attempt``. Those that search by rounds have seeds of their own."""
 
 
 _KINDS_OF_METHODS = {Method.SYMBOLIC: SearchKind.SYMBOLIC, Method.REDUCED: SearchKind.REDUCED}

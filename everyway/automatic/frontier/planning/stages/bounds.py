@@ -17,6 +17,8 @@ EARLY_RISES, CHEAP_WORK = (3, 4), 0.3
 """Before the table is filled, the level rises to these, as long as the last one has taken at most this much work."""
 WORK_WITHOUT_FAULTS = 3.0
 """The checks without faults at higher levels share this much work, before the table is filled."""
+DELAYS_WORK = 12.0
+"""The limit of a reduced search under losses and early timeouts. It is enough for four terms of a small Raft."""
 FAR_RISES = (64, 256)
 """The levels at which only the model without faults is checked."""
 
@@ -74,6 +76,7 @@ def raise_late(state: PlanState) -> Batches:
     """Raise the level of the report, then that of each cell alone, and at last try to do without a bound."""
     yield from state.for_slices(3, _raise_all(state))
     yield from state.for_slices(2, _raise_cells(state))
+    yield from _raise_under_delays(state)
     yield from _lift(state)
     yield from _reduce_without_bound(state)
 
@@ -115,6 +118,14 @@ def _raise_cells(state: PlanState) -> Batches:
     for rises in RISES:
         if rises > evidence.bounding.rises:
             yield [Request(config, state.slice, rises=rises) for config in endless]
+
+
+def _raise_under_delays(state: PlanState) -> Batches:
+    """Decide safety at higher levels under losses and early timeouts, which cost the reduced search nothing."""
+    bounding = state.evidence.bounding
+    [request] = state.reduced([state.space.default], state.scale * DELAYS_WORK)
+    if bounding.has_counter and bounding.is_endless(request.config):
+        yield from ([evolve(request, rises=rises)] for rises in EARLY_RISES if rises > bounding.rises)
 
 
 def _reduce_without_bound(state: PlanState) -> Batches:

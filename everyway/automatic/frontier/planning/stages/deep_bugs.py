@@ -1,4 +1,4 @@
-"""The stages that run the novelty search, which finds bugs too deep for a complete search or a sample."""
+"""The stages that look for bugs too deep for a complete search or a sample: by novelty, and by rounds."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ from everyway.automatic.frontier.space.novelty_bounds import Bounds, choose_boun
 from everyway.automatic.frontier.space.novelty_schedule import FIRST_WORK, Schedule
 from everyway.explorer.shrinking.violations import SAFETY
 
+from . import rounds
+
 PROBES, PROBE_WORK = 2, 0.7
 DEEP_ATTEMPTS, DEEP_WORK = 11, FIRST_WORK
 """The number of novelty searches before and after the complete checks, and the most work of each."""
@@ -21,15 +23,18 @@ LARGE_MODEL_WORK = 7.0
 
 
 def probe(state: PlanState) -> Batches:
-    """Give a large model two short attempts before its table, which will take long."""
+    """Give a large model two short attempts before its table, and one with a counter a search by rounds."""
     if state.is_large and state.scale == 1:
         yield from _attempts(state, PROBES, PROBE_WORK)
+    if state.evidence.bounding.has_counter:
+        yield from rounds.sample_early(state)
 
 
 def search(state: PlanState) -> Batches:
     """Run the main attempts."""
     state.has_searched_deep = True
     yield from _attempts(state, *_size(state))
+    yield from rounds.sample_late(state)
 
 
 def expected_attempts(state: PlanState, *, is_after_table: bool) -> list[Request]:

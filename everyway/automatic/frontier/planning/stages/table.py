@@ -23,6 +23,7 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.portfolio.methods import Method
 
+from . import rounds
 from .safety import lacks_safety, reduce_open_cells
 from .samples import deep_samples
 
@@ -90,6 +91,8 @@ def decide_goals(state: PlanState) -> Batches:
 
 def retry_early(state: PlanState) -> Batches:
     """Retry the open cells as far as ``OPEN_CELLS_WORK`` lasts, so that the search for bugs keeps its work."""
+    if state.has_open_cells or state.evidence.bounding.has_counter:
+        yield from rounds.sample_early(state)
     endless = filter(state.evidence.bounding.is_endless, state.table)
     configs = [config for config in endless if needs_samples(state, config)]
     yield deep_samples(state, configs)
@@ -104,6 +107,7 @@ def retry_early(state: PlanState) -> Batches:
 def try_smaller_instances(state: PlanState) -> Batches:
     """Decide the open cells within a smaller bound, or else with a smaller parameter."""
     yield from _lower_bound(state)
+    yield from _refute_after_one_rise(state)
     yield from state.for_slices(2, _lower_parameters(state))
 
 
@@ -118,6 +122,16 @@ def _lower_bound(state: PlanState) -> Batches:
             has_work = not state.is_quick or state.budget.used < end
             if evidence.open_promises(cell) or evidence.unfollowed_promises(cell):
                 yield [Request(cell, state.cell_work, rises=rises, omits_progress=not has_work)]
+
+
+def _refute_after_one_rise(state: PlanState) -> Batches:
+    """Look for a failure of progress at level 1. It takes a complete graph, so no other search of the cell finds it."""
+    evidence = state.evidence
+    end = state.budget.used + (state.cell_work if state.is_quick else state.scale * VERDICT_WORK)
+    for cell in filter(evidence.bounding.is_endless, sorted(state.table, key=sum)):
+        names = evidence.open_promises(cell) | evidence.unfollowed_promises(cell)
+        if state.budget.used < end and any(evidence.properties[name].kind in REPAIRABLE for name in names):
+            yield [Request(cell, state.cell_work, rises=1, ignores_passes=True)]
 
 
 def _lower_parameters(state: PlanState) -> Batches:

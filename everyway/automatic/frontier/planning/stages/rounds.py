@@ -1,0 +1,110 @@
+"""The searches by rounds, for a model whose complete searches stop short of its later terms, views or ballots."""
+
+from __future__ import annotations
+
+from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.planning.requests import SAMPLE_WORK, Batches, Request
+from everyway.automatic.frontier.planning.state import PlanState
+from everyway.automatic.frontier.space.axes import ANY, Axis
+from everyway.automatic.frontier.space.configurations import Configuration
+from everyway.automatic.frontier.space.novelty_bounds import Bounds, within_assumptions
+from everyway.automatic.frontier.space.novelty_schedule import Attempt, ByRounds
+from everyway.explorer.resolvers.implicit import is_implicit
+from everyway.explorer.shrinking.violations import SAFETY
+from everyway.invariants.machinery.property import PropertyKind
+from everyway.language import System
+
+EARLY_ROUNDS_WORK, LATE_ROUNDS_WORK, LARGER_ROUNDS_WORK = 6.0, 8.0, 4.0
+"""The most work of the first search, of the second, and of that in a larger instance. One unit is about 5,000 steps."""
+MIN_BUDGET, MAX_BUDGET_SHARE = 10.0, 0.4
+"""A smaller budget is left to the table, and no search takes more than this share of a larger one."""
+BASE_SHARE = 0.1
+"""Even in a model with few shapes, a search gets this share of the work that the plan has done so far."""
+ROUNDS_SEEDS = 1 << 30
+"""The offset that keeps these seeds apart from those of the novelty search, because a journal has one key for both."""
+SAFETY_FAULTS = {
+    "premature": ANY,
+    "suspicions": ANY,
+    "losses": ANY,
+    "duplicates": 2,
+    "crashes": ANY,
+    "restarts": ANY,
+}
+TRAP_FAULTS = SAFETY_FAULTS | {"crashes": 1, "restarts": 0}
+"""With more nodes down, nearly every protocol is stuck."""
+
+
+def sample_early(state: PlanState) -> Batches:
+    """Run the first search, unless that has happened."""
+    if not state.has_sampled_rounds:
+        state.has_sampled_rounds = True
+        yield from state.as_side_work(_sample(state, state.space.default, EARLY_ROUNDS_WORK, number=0))
+
+
+def sample_late(state: PlanState) -> Batches:
+    """Run a longer search, and one with more nodes and doubled limits."""
+    if not (state.evidence.bounding.has_counter or state.has_open_cells):
+        return
+    default = state.space.default
+    yield from _sample(state, default, state.scale * LATE_ROUNDS_WORK, number=state.scale)
+    larger = tuple(map(_larger_level, state.space.axes))
+    if larger != default:
+        yield from _sample(state, larger, state.scale * LARGER_ROUNDS_WORK, number=state.scale)
+
+
+def _larger_level(axis: Axis) -> int:
+    value = axis.value(axis.usual)
+    if axis.kind == "size":
+        increase = 1
+    elif axis.kind == "wider" and type(value) is int:
+        increase = max(value, 0)
+    else:
+        increase = 0
+    return int(min(axis.usual + increase, axis.highest))
+
+
+def _sample(state: PlanState, config: Configuration, work: float, number: int) -> Batches:
+    """Share some work among the promises' fault budgets. What one search does not need is left for the next."""
+    budget = state.budget
+    if budget.total < MIN_BUDGET:
+        return
+    end = budget.used + min(work, MAX_BUDGET_SHARE * budget.total)
+    strategy = ByRounds(base_work=BASE_SHARE * budget.used)
+    seed = ROUNDS_SEEDS + (state.seed << 16) + number
+    targets = choose_targets(state.evidence, config)
+    for done, bounds in enumerate(targets):
+        limit = min(end - budget.used, budget.left) / (len(targets) - done)
+        if limit >= SAMPLE_WORK:
+            yield [Request(bounds.levels, limit, attempt=Attempt(bounds, strategy, seed, limit))]
+
+
+def choose_targets(evidence: Evidence, config: Configuration) -> list[Bounds]:
+    """Return the fault budgets to search at the parameters of a configuration, each with its undecided promises."""
+    system = evidence.check.system
+    if not isinstance(system, System) or evidence.is_timed or system.clocked or len(system.roster.names) < 2:
+        return []
+    names_by_levels: dict[Configuration, set[str]] = {}
+    # Traps come first, because their search is shorter.
+    for name, prop in sorted(evidence.properties.items(), key=lambda item: item[1].kind in SAFETY):
+        is_supported = prop.kind in (*SAFETY, PropertyKind.RECOVERABLE) and not is_implicit(prop)
+        if not is_supported or name in evidence.reading_budgets:
+            continue
+        for bounds in within_assumptions(
+            system, evidence.axes, _wanted_levels(evidence, name, config), [name]
+        ):
+            if not evidence.is_implied(name, bounds.levels, UNBOUNDED):
+                names_by_levels.setdefault(bounds.levels, set()).add(name)
+    return [Bounds(levels, frozenset(names)) for levels, names in names_by_levels.items()]
+
+
+def _wanted_levels(evidence: Evidence, name: str, config: Configuration) -> dict[str, int]:
+    faults = dict(SAFETY_FAULTS if evidence.properties[name].kind in SAFETY else TRAP_FAULTS)
+    if evidence.relies_on_restarts(name):
+        faults["restarts"] = ANY
+    if evidence.undeclared is not None:
+        faults["crashes"] = 0
+    return {
+        axis.name: max(level, faults.get(axis.name, 0)) if axis.is_fault else level
+        for axis, level in zip(evidence.axes, config, strict=True)
+    }

@@ -1,0 +1,63 @@
+"""A bug does not wait for the checks of the promises that hold."""
+
+import math
+
+from attrs import frozen
+
+from everyway import Faults, Node, Protocol, always, choice, climb, durable, timeout
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks.work import PER_LEVEL, work_of
+from everyway.explorer.check import Check
+
+
+@frozen
+class Blinker(Node):
+    """Each timeout leads to a new livelock, for which the search starts over."""
+
+    last: int
+    is_on: bool = durable(False)
+    count: int = durable(0)
+
+    @choice
+    def blink(self):
+        return self.become(is_on=not self.is_on)
+
+    @timeout
+    def expire(self):
+        return self.become(count=self.count + 1) if self.count < self.last else None
+
+
+def blinking(last):
+    class Blinking(Protocol):
+        def nodes(self):
+            return {"A": Blinker(last)}
+
+    return Blinking()
+
+
+NATURAL = always(lambda world: world["A"].count >= 0, name="natural")
+
+
+def test_repeated_passes_count_as_work_but_end_only_a_search_that_has_a_bug():
+    low = always(lambda world: world["A"].count < 2, name="low")
+    right, wrong = (
+        CachedChecker(Check.of(blinking(15), promises)).run(Faults(), max_work=0.09)
+        for promises in ([NATURAL], [NATURAL, low])
+    )
+    assert (right.is_complete, wrong.is_complete, list(wrong.broken)) == (True, False, ["low"])
+    assert work_of(right.effort) > PER_LEVEL * sum(range(15))
+
+
+def test_a_bug_of_one_fault_is_announced_before_the_other_samples_end(monkeypatch):
+    monkeypatch.setattr("everyway.automatic.frontier.climb.WORK_AFTER_BUG", 0)
+    announced = []
+
+    def note(search):
+        if search.has_counterexample:
+            announced.append(search.checks)
+
+    promises = [NATURAL, always(lambda world: world.is_up("A"), name="up")]
+    found = climb(
+        blinking(1), promises, within=math.inf, max_work=9, workers=1, stop_at_bug=True, on_progress=note
+    )
+    assert announced[0] < found.checks
