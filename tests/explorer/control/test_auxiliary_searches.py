@@ -1,7 +1,7 @@
 """Every auxiliary search stops at the memory limit of its check, at its deadline, and at Ctrl-C.
 
-``SEARCHES`` lists them; add a row for each new one. A test runs a whole check. At the first call of the model inside
-the search it reaches a limit, by a false memory reading, a jump of the clock or a real signal. That call then blocks
+``SEARCHES`` lists them; add a row for each new one. At the first call of the model inside the search, a test
+reaches a limit, by a false memory reading, a jump of the clock or a real signal. That call then blocks
 until it is aborted. The searches that annotate a run are not aborted, and must end by themselves with fewer calls.
 """
 
@@ -35,6 +35,7 @@ from everyway import (
     recoverable,
     timeout,
 )
+from everyway.automatic.rounds.search import RoundSearch
 from everyway.cli.program import app
 from everyway.explorer import Check
 from everyway.explorer.conclusion.bound_trial import try_bound
@@ -178,6 +179,14 @@ def trial():
         try_bound(asked, Bound.parse(BOUND), spent_seconds=0, on_stall=lambda _: None)
 
 
+def rounds():
+    """The automatic search reaches this stage only after seconds."""
+    asked = Check.of(Retries(), LOCKED_OUT, memory=MAX_BYTES, max_seconds=MAX_SECONDS)
+    with interruptible(), CheckLimits(MAX_BYTES).applied():
+        search = RoundSearch(asked.system, asked.properties, 0, base_work=1, max_work=1, limits=asked.limits)
+        assert search.run().stopped_by
+
+
 def lasting_stall():
     report = single(Retries(), LOCKED_OUT, bound=BOUND)()
     with interruptible():
@@ -220,6 +229,8 @@ SEARCHES = [
     Row("more_copies.Searches._probe", single("2pc", "agreement", crashes=1)),
     Row("bound_trial.try_bound", trial),
     Row("fault_sample.sample_faults", command("2pc --participants 1 -p agreement")),
+    Row("search.RoundSearch._add_rounds", rounds),
+    Row("traps.TrapFinder.find_violated", rounds),
     # Look-aheads.
     Row("quiescence.comes_to_rest", up_to_depth),
     Row("livelocks.BottomComponents.of", single(Retries(2, has_alarm=True), SAFE, engine="reference")),
