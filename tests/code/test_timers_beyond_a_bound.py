@@ -54,7 +54,10 @@ class Alarm(Protocol):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"engine": "reference"}], ids=str)
-@pytest.mark.parametrize(("last", "waits"), [(6, [Waits.ENDED] * 2), (300, [Waits.STARVED, Waits.GROWING]), (10**6, [Waits.ENDED, Waits.LEVEL])])
+@pytest.mark.parametrize(
+    ("last", "waits"),
+    [(6, [Waits.ENDED] * 2), (300, [Waits.STARVED, Waits.GROWING]), (10**6, [Waits.ENDED, Waits.LEVEL])],
+)
 def test_a_sleep_ends_unless_a_long_job_goes_on(last, waits, options):
     report = check(Alarm(last), bound="counter.n=2", crashes=0, **options)
     assert [verdict.waits for verdict in report.verdicts] == waits
