@@ -29,6 +29,12 @@ def designs() -> Iterator[tuple[str, Answers]]:
                 yield f"{design.name}:{version}", answers
 
 
+def random_systems(seeds: range) -> Iterator[tuple[str, Answers]]:
+    """Yield the name of each random system, with its answers. Two in seven have a fair partition or cut."""
+    for seed in seeds:
+        yield f"seed {seed}", compare_twins(*random_twins(seed, breaks_links=seed % 7 < 2))
+
+
 def main() -> None:
     """Print each changed verdict, and then the counts."""
     parser = argparse.ArgumentParser(description=__doc__)
@@ -37,7 +43,7 @@ def main() -> None:
     parser.add_argument("--designs", action="store_true", help="use the designs of the tests instead")
     options = parser.parse_args()
     seeds = range(options.first_seed, options.first_seed + options.systems)
-    systems = ((f"seed {seed}", compare_twins(*random_twins(seed))) for seed in seeds)
+    systems = random_systems(seeds)
     counts = Counter[tuple[str, str]]()
     for name, answers in designs() if options.designs else systems:
         for promise, holds, answer in answers:

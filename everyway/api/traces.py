@@ -61,12 +61,13 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
         owed_from = max(0, owed_from - SHOWN_STEPS)
         waiting = Broken("the timeout fires in no continuation that was searched", (timer.node,))
         prop = Property(claim_of(prop), PropertyKind.RECOVERABLE, lambda _: waiting, prop.promise)
-    if prop.kind is PropertyKind.TEMPORAL:
-        obligations = Obligation.all_of(prop)
+    else:
+        obligations = Obligation.all_of(verdict.property)
         assert obligations is not None
         obligation = obligations[verdict.stall.obligation]
-        demand = Demand.LASTING if obligation.must_last else Demand.ONCE
         owed_from = obligation.owed_from([state for _, state in schedule])
+    if prop.kind is PropertyKind.TEMPORAL:
+        demand = Demand.LASTING if obligation.must_last else Demand.ONCE
         if obligation.predicate != obligation.is_met:
             name = name_of_goal(prop, obligation.predicate)
         prop = Property(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import Any, Protocol
 
@@ -19,7 +19,7 @@ from everyway.language.semantics.runs import Transition, follow
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
-from .reachability import UNREACHED, Mask, Numbers, Reachability, trace_back
+from .reachability import UNREACHED, Mask, Numbers, Reachability, mask_of, trace_back
 
 
 class StoredGraph(Protocol):
@@ -174,15 +174,27 @@ class PendingStates:
         starts: the number of its initial states.
         obligation: what the promise asks for.
         is_temporal: whether the goal stays owed along a run. ``recoverable`` asks for it only where its premise holds.
+        is_within: a narrower boundary, if the search is to be treated as if it had had that one.
     """
 
-    def __init__(self, graph: StoredGraph, starts: int, obligation: Obligation, *, is_temporal: bool) -> None:
+    def __init__(
+        self,
+        graph: StoredGraph,
+        starts: int,
+        obligation: Obligation,
+        *,
+        is_temporal: bool,
+        is_within: Callable[[Any], bool] | None = None,
+    ) -> None:
         self._graph, self._is_temporal = graph, is_temporal
         self._is_goal: Mask = _truth(obligation.goal, self._marked)
         self._is_seed = np.arange(len(self._is_goal)) < starts
         if obligation.trigger is not None:
             self._is_seed[:] = _truth(obligation.trigger, self._marked)
         expanded = np.asarray(graph.expanded_numbers(), np.int64)
+        if is_within is not None:
+            expanded, is_reached = self._narrowed(starts, expanded, is_within)
+            self._is_seed &= is_reached
         self._is_inside = np.isin(np.arange(len(self._is_goal)), expanded)
         # A goal that must last is still owed where a run leaves the boundary.
         self._is_seed &= ~self._is_goal | (obligation.must_last & ~self._is_inside)
@@ -191,6 +203,25 @@ class PendingStates:
             [np.zeros((4, 0), np.int64), *blocks], 1
         )
         self._is_fault, self._is_repair = is_fault > 0, is_repair > 0
+
+    def _narrowed(
+        self, starts: int, expanded: Numbers, is_within: Callable[[Any], bool]
+    ) -> tuple[Numbers, Mask]:
+        """Return the states that a search within a narrower boundary would expand, and those that it would reach."""
+        was_expanded = mask_of(expanded, len(self._is_goal))
+        is_reached = np.zeros_like(was_expanded)
+        inside: list[int] = []
+        frontier = np.arange(starts)
+        while len(frontier):
+            is_reached[frontier] = True
+            candidates = frontier[was_expanded[frontier]].tolist()
+            level = [number for number in candidates if is_within(self._graph.world(number))]
+            inside += level
+            is_target = np.zeros_like(is_reached)
+            for _, targets, _, _ in self._graph.edges(np.array(level, np.int64)):
+                is_target[np.asarray(targets, np.int64)] = True
+            frontier = np.flatnonzero(is_target & ~is_reached)
+        return np.array(sorted(inside), np.int64), is_reached
 
     def _marked(self, atom: Property) -> Mask:
         return np.asarray(self._graph.marked(atom), np.bool_)

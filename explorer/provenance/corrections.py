@@ -462,6 +462,7 @@ CORRECTIONS = (
     Correction(9, "progress beyond a bound could pass without a search", _has_progress_and_pruning, False),
     Correction(9, "late timeouts at a bound followed other rules", _has_late_timeouts_and_pruning, False),
     Correction(10, "states that differed in the order of a frozendict were merged", _may_have_merged_orders),
+    Correction(10, "loops and long partitions beyond a bound were missed", _has_progress_and_pruning, False),
     Correction(10, "numbered traffic kept late timeouts from firing", _has_late_timeouts_and_pruning, False),
 )
 

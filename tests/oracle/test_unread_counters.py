@@ -27,6 +27,16 @@ def test_the_search_alone_gives_the_verdict_of_the_finite_twin(seed, monkeypatch
     assert answer in ALLOWED_ANSWERS[holds]
 
 
+@pytest.mark.parametrize(
+    "seed", [*range(2, 6), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(6, 200))]
+)
+def test_loops_and_a_heal_at_the_bound_give_the_verdict_of_the_finite_twin(seed, monkeypatch):
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination.HEAL_FIRST_WORK", math.inf)
+    monkeypatch.setattr(WaitSearch, "_audit", lambda _: None)
+    [(_, holds, answer)] = compare_twins(*random_twins(seed, breaks_links=True))
+    assert answer in ALLOWED_ANSWERS[holds]
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_region_on_tables_has_the_steps_of_the_reference(seed, monkeypatch):
     monkeypatch.setattr(WaitSearch, "_audit", lambda _: None)

@@ -31,6 +31,7 @@ from everyway.explorer import Exploration
 
 MIN_BOUND = 4
 FAULTS = [{"crashes": 0}, {"losses": 1}, {"crashes": 1, "restarts": 1}, {"duplicates": 1}, {"premature": 1}]
+LINK_FAULTS = [{"partitions": 1}, {"cuts": 1}]
 ALLOWED_ANSWERS = {True: ("pass", "starved"), False: ("violated", "stall", "starved")}
 """By whether the finite twin keeps the promise. A counter does change one thing: no late timeout fires in its cycle."""
 
@@ -82,8 +83,11 @@ class Machine(Node):
             return self.apply(self.rules[3][self.state], False)
 
 
-def random_twins(seed):
-    """Return a finite model, the same with a counter, one kind of promise, and the faults."""
+def random_twins(seed, *, breaks_links=False):
+    """Return a finite model, the same with a counter, one kind of promise, and the faults.
+
+    With ``breaks_links``, the fault is a partition or a cut, whose heal is fair.
+    """
     rng = random.Random(seed)
     size, has_timers = rng.choice([3, 4, 5]), rng.random() < 0.5
 
@@ -107,7 +111,7 @@ def random_twins(seed):
     @frozen
     class Machines(Protocol):
         increase: int
-        fairness = Fairness.parsed(rng.choice(["weak", "strong"]) + ",restarts=weak")
+        fairness = Fairness.parsed(rng.choice(["weak", "strong"]) + ",restarts=weak,heals=weak")
 
         def nodes(self):
             return {"a": Machine("b", of_a, self.increase, awaits, True), "b": Machine("a", of_b, 0, awaits)}
@@ -126,7 +130,8 @@ def random_twins(seed):
         leads_to(lambda world: world["a"].state == 1, name="leads to")(is_goal),
         eventually_always(lambda world: not is_forbidden(world), name="eventually always"),
     ]
-    return Machines(0), Machines(1), [promises[seed % len(promises)]], rng.choice(FAULTS[: 4 + has_timers])
+    faults = rng.choice(LINK_FAULTS if breaks_links else FAULTS[: 4 + has_timers])
+    return Machines(0), Machines(1), [promises[seed % len(promises)]], faults
 
 
 def with_counter(model):

@@ -25,6 +25,13 @@ def measure_of(system: TransitionSystem, name: str) -> Measure:
     return lambda state: size_of(dict(state_parts(state)).get(name))
 
 
+def narrowed_bound(system: TransitionSystem, rise: int) -> Bound:
+    """Return the bound of a system with no limit more than ``rise`` above the initial size of its part."""
+    start = next(iter(system.initial()))
+    limits = bound_of(system).limits
+    return Bound(tuple((name, min(limit, measure_of(system, name)(start) + rise)) for name, limit in limits))
+
+
 class Doubling:
     """The wider and wider bounds for a system. Each allows twice the increase since the initial state.
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, NoReturn
 
 import numpy as np
 
+from everyway.explorer.control.memory import MemoryBudget
 from everyway.explorer.growth.weighted_runs import WORK_PER_STATE, WORK_PER_STEP
 from everyway.explorer.liveness.reachability import Mask, Numbers
 from everyway.invariants.machinery.property import Property
@@ -20,13 +21,14 @@ from .doubling import measure_of
 
 
 class OutOfWorkError(Exception):
-    """The work was used up before there was an answer."""
+    """The work or the memory was used up before there was an answer."""
 
 
 class Region(ABC):
     """Numbered states of a system. Their numbers stay valid when the bound changes.
 
-    Methods raise ``OutOfWorkError`` beyond ``max_work``, and ``ModelError`` if the model fails in one of the states.
+    Methods raise ``OutOfWorkError`` beyond ``max_work`` and at the memory limit of the check, and ``ModelError`` if the
+    model fails in one of the states.
     """
 
     actions: list[Any]
@@ -37,6 +39,17 @@ class Region(ABC):
         self.max_work = max_work
         self.work = 0.0
         """The work so far, in units of about a second."""
+        self.has_lacked_memory = False
+        self._memory = MemoryBudget()
+
+    def claim(self, size: int) -> None:
+        """Require room for ``size`` more bytes, before they are allocated at once."""
+        if not self._memory.allows(size):
+            self._stop_for_memory()
+
+    def _stop_for_memory(self) -> NoReturn:
+        self.has_lacked_memory = True
+        raise OutOfWorkError
 
     def spend_ahead(self, work: float) -> None:
         """Count some work that is still to be done. If it exceeds the limit, it is not done, and so not counted."""
@@ -49,6 +62,8 @@ class Region(ABC):
         self.work += work
         if self.work > self.max_work:
             raise OutOfWorkError
+        if self._memory.is_reached():
+            self._stop_for_memory()
 
     @abstractmethod
     def __len__(self) -> int: ...

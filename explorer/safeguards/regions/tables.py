@@ -33,6 +33,8 @@ BLOCK_SIZE = 1 << 10
 """Number of states that are expanded at once. The limit on work applies between blocks."""
 WORK_PER_BLOCK, WORK_PER_ROW, WORK_PER_CALL = 5e-4, 1e-6, 7e-5
 """A call is a new table entry, an evaluation of a predicate, or the conversion of a state."""
+BYTES_PER_STATE = 600
+"""About the size of a decoded state, which shares its parts with others."""
 
 
 class TableRegion(Region):
@@ -89,6 +91,8 @@ class TableRegion(Region):
                 return work()
             except RowOverflowError:
                 self._model.change_layout(self._model.wider())
+            except MemoryError:
+                self._stop_for_memory()
 
     def _by_block(self, expand: Callable[[Numbers], T], numbers: Numbers) -> list[T]:
         results = []
@@ -110,6 +114,7 @@ class TableRegion(Region):
         if not len(numbers):
             return []
         self.spend_ahead(WORK_PER_CALL * len(numbers))
+        self.claim(BYTES_PER_STATE * len(numbers))
         return [self._tables.decode(parts) for parts in self._tables.worlds_of(self._rows.rows[numbers])]
 
     def is_within(self, numbers: Numbers) -> Mask:  # noqa: D102
@@ -125,9 +130,12 @@ class TableRegion(Region):
             steps = self._expander.steps(self._rows.rows[block])
             steps = steps.only(steps.changed & ~self._model.moves.items["is_fault"][steps.moves])
             self.spend(WORK_PER_ROW * len(steps))
+            self._rows.make_room(len(steps), self._memory)
             return np.column_stack([block[steps.at], self._rows.add(steps.rows)[0], steps.moves])
 
-        return np.concatenate(self._by_block(expand, numbers))
+        blocks = self._by_block(expand, numbers)
+        self.claim(sum(block.nbytes for block in blocks))
+        return np.concatenate(blocks)
 
     def timer_steps(self, numbers: Numbers) -> list[TimerSteps]:
         """Return the steps that delay late timeouts in some states, and the timers there."""
@@ -170,6 +178,7 @@ class TableRegion(Region):
             # The last step is a delivery if there is one, so messages do not pile up along the path.
             last = np.full(len(block), NONE)
             last[steps.at] = np.arange(len(steps))
+            self._rows.make_room(len(steps), self._memory)
             sources.append(block[last != NONE])
             targets.append(passed.add(steps.rows[last[last != NONE]])[0])
         cycles = number_bottom_components(passed.count, np.concatenate(sources), np.concatenate(targets))

@@ -8,12 +8,13 @@ its attempts. So each state in which the goal is owed, and cannot be reached wit
   further away, so the promise is undecided.
 - A temporal promise also fails if a fair run can avoid the goal, as when two proposers outbid each other for ever.
   ``loops.py`` samples such runs, which is cheap. ``goal_waits.py`` searches all of them, and alone supports a pass.
-- If a partition makes those waits too many, they are searched again with the heal first, and the pass says so. Loops
-  may still delay the heal, and ``long_partitions.py`` delays it for thousands of steps.
+- If a partition makes those waits too many, they are searched again with the heal first, and then from a smaller
+  bound. The pass says so. Loops may still delay the heal, and ``long_partitions.py`` delays it for thousands of steps.
 """
 
 from __future__ import annotations
 
+import gc
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
@@ -23,15 +24,17 @@ from typing import Any, cast
 
 from attrs import evolve
 
+from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.engine import Explored
 from everyway.explorer.growth.weighted_runs import WORK_PER_STATE
 from everyway.explorer.liveness.boundary import NOT_FOLLOWED
 from everyway.explorer.liveness.pending import Obligation, PendingStates, StoredGraph, StuckStates
-from everyway.explorer.safeguards.regions.doubling import Doubling
+from everyway.explorer.safeguards.regions.doubling import Doubling, narrowed_bound
 from everyway.explorer.safeguards.regions.region import OutOfWorkError, ReferenceRegion, Region
-from everyway.explorer.safeguards.regions.tables import WORK_PER_CALL, TableRegion
+from everyway.explorer.safeguards.regions.tables import BYTES_PER_STATE, WORK_PER_CALL, TableRegion
 from everyway.explorer.verdict import (
     HEAL_SCOPE,
+    NARROWED_SCOPE,
     TOO_MANY_WAITS,
     Outcome,
     Path,
@@ -44,11 +47,11 @@ from everyway.explorer.verdict import (
 )
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.action import is_repair
-from everyway.language.boundary import bound_of, own_boundary
+from everyway.language.boundary import bound_of, boundary_of, own_boundary
 from everyway.language.semantics.runs import Transition, follow, trigger_of
 from everyway.language.shared import Shared
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, with_bound
 from everyway.language.world import World
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
@@ -61,18 +64,21 @@ from .loops import LoopSearch, RepeatedLoop
 from .persistence import fair_steps
 from .waiting_runs import WaitSemantics, is_heal, may_rely_on, visits_of
 
+ERROR_BEYOND = "some waits leave the bound, and the model raises an error beyond it"
 MAX_STARTS, MAX_DECODED_STATES = 64, 400
 """Random runs begin in at most so many states outside the boundary, which are chosen among this many."""
 EARLY_STATES = 200
 """This many stuck states are examined in the order of the search, and the others from the last one backwards."""
 MAX_SEARCH_WORK = 20.0
 """After this much work, only short random runs go on. Their work is proportional to the number of states."""
-FIRST_LOOP_WORK, LOOP_WORK_PER_EXIT, MAX_FIRST_LOOP_WORK = 0.05, 0.003, 0.5
-"""The search for a loop precedes that of the waits with this work, which rises with the number of waits."""
-LATER_LOOP_WORK, LATER_LOOP_SHARE = 0.2, 0.3
-"""Unless all waits end, it then goes on with this work. If they were too many, it gets this share of theirs too."""
-LATE_HEAL_SHARE = 1 / 3
-"""The share of the usual work for the waits in which a partition may heal at any time."""
+FIRST_LOOP_WORK, LOOP_WORK_PER_EXIT, FIRST_LOOP_SHARE = 0.05, 0.001, 0.1
+"""The search for a loop precedes that of the waits with this work, plus some for each, up to a share of theirs."""
+LEVEL_LOOP_WORK, UNFOLLOWED_LOOP_WORK, UNFOLLOWED_LOOP_SHARE = 0.1, 0.3, 0.3
+"""Unless all waits end, it then goes on with this work. If they were too many, it gets a share of their work too."""
+HEAL_FIRST_WORK = 2.5
+"""The search in which a partition heals at any time has this much less work, because a cheaper one can follow."""
+NARROW_RISE = 2
+"""If the waits are too many even with the heal first, they are followed from a bound that allows this increase."""
 EXAMPLE_STEPS = 24
 """The length of the example that follows a lock-out, if no search of a region has finished."""
 
@@ -190,21 +196,25 @@ class _Examination:
             return Verdict(self._verdict.property, Outcome.HOLDS)
         starts = self._diverse(exits)
         loops = LoopSearch(self._semantics, self._runs_to(starts))
-        loop = loops.find(min(FIRST_LOOP_WORK + LOOP_WORK_PER_EXIT * len(exits), MAX_FIRST_LOOP_WORK))
+        loop = loops.find(
+            FIRST_LOOP_WORK + min(LOOP_WORK_PER_EXIT * len(exits), FIRST_LOOP_SHARE * self._region_work)
+        )
         if loop is not None:
             self.known_stall = self._stalled_in(loop)
             if self._is_conclusive(loop):
                 return self.known_stall
 
         partitioned = [number for number in starts if self._must_heal(self._graph.world(number))]
-        verdict = self._follow_waits(exits, is_brief=bool(partitioned))
-        if partitioned and verdict.is_partial:
-            verdict = self._follow_waits(exits, heals_first=True)
+        verdict = (
+            self._follow_with_heals() if partitioned else self._follow_waits(self._system, self._pending)
+        )
         if verdict.waits in (Waits.ENDED, Waits.GROWING):
             return verdict
 
-        further_work = LATER_LOOP_SHARE * self._waits_work if verdict.is_partial else 0.0
-        loop = loop or loops.find(LATER_LOOP_WORK + further_work)
+        work = LEVEL_LOOP_WORK
+        if verdict.is_partial:
+            work = UNFOLLOWED_LOOP_WORK + UNFOLLOWED_LOOP_SHARE * min(self._waits_work, self._region_work)
+        loop = loop or loops.find(work)
         # The search of the waits knows all late timeouts, so its pass refutes a loop that may have refused one.
         if loop is not None and (loop.knows_timeouts or verdict.is_partial):
             return self._stalled_in(loop)
@@ -253,38 +263,66 @@ class _Examination:
             if (path := self._paths[number]) is not None:
                 yield path
 
+    def _follow_with_heals(self) -> Verdict:
+        """Follow the waits under stronger and stronger assumptions on heals, until they are few enough."""
+        system = self._system
+        verdict = self._follow_waits(system, self._pending, max_work=self._region_work - HEAL_FIRST_WORK)
+        if not verdict.is_partial or verdict.why == ERROR_BEYOND:
+            return verdict
+        verdict = self._follow_waits(system, self._pending, heals_first=True)
+        if own_boundary(system) is not None:
+            return _with_heal_scope(verdict, "within the boundary")
+        bound = narrowed_bound(system, NARROW_RISE)
+        if not verdict.why.startswith(TOO_MANY_WAITS) or bound == bound_of(system) or not self._region_work:
+            return _with_heal_scope(verdict, f"while {bound_of(system)}")
+
+        narrow = with_bound(system, bound)
+        pending = PendingStates(
+            self._graph, self._starts, self._obligation, is_temporal=True, is_within=boundary_of(narrow)
+        )
+        if not any(self._must_heal(self._graph.world(number)) for number in pending.outside()):
+            return verdict  # a pass would say nothing about a partition
+        verdict = self._follow_waits(narrow, pending, heals_first=True)
+        return _with_heal_scope(verdict, f"while {bound}{NARROWED_SCOPE}")
+
     def _follow_waits(
-        self, exits: Sequence[int], *, is_brief: bool = False, heals_first: bool = False
+        self,
+        system: TransitionSystem,
+        pending: PendingStates,
+        *,
+        heals_first: bool = False,
+        max_work: float | None = None,
     ) -> Verdict:
-        region: Region = ReferenceRegion(self._system, self._region_work)
-        if isinstance(self._system, System | Shared):
-            region = TableRegion(self._system, self._region_work, self._time_limit)
+        region: Region = ReferenceRegion(system, self._region_work)
+        if isinstance(system, System | Shared):
+            region = TableRegion(system, self._region_work, self._time_limit)
         waits = GoalWaits(region, self._obligation, heals_first=heals_first)
         try:
-            verdict = self._judge_waits(region, waits, exits, is_brief=is_brief)
+            verdict = self._judge_waits(region, waits, pending, max_work)
         finally:
             self._waits_work += region.work
-        if not heals_first or verdict.waits > Waits.LEVEL:
-            return verdict
-        limit = (
-            f"while {bound_of(self._system)}" if own_boundary(self._system) is None else "within the boundary"
-        )
-        why = "; ".join(filter(None, [verdict.why, f"{HEAL_SCOPE} {limit}"]))
-        return evolve(verdict, why=why, rests_on_boundary=True, waits=Waits.LEVEL)
+        if region.has_lacked_memory:
+            del region, waits  # the searches after this one need their memory
+            gc.collect()
+            release_freed_memory()
+            if verdict.why == TOO_MANY_WAITS:
+                verdict = evolve(verdict, why=f"{TOO_MANY_WAITS}; following them needs more memory")
+        return verdict
 
     def _judge_waits(
-        self, region: Region, waits: GoalWaits, exits: Sequence[int], *, is_brief: bool
+        self, region: Region, waits: GoalWaits, pending: PendingStates, max_work: float | None
     ) -> Verdict:
         prop = self._verdict.property
+        exits = pending.outside()
         try:
             region.spend_ahead(WORK_PER_CALL * len(exits))
+            region.claim(BYTES_PER_STATE * len(exits))
             states = [self._graph.world(number) for number in exits]
-            found = waits.follow_briefly(states, LATE_HEAL_SHARE) if is_brief else waits.follow(states)
+            found = waits.follow(states) if max_work is None else waits.follow_briefly(states, max_work)
         except OutOfWorkError:
             found = Followed(Waits.UNFOLLOWED)
         except ModelError:
-            why = "some waits leave the bound, and the model raises an error beyond it"
-            return Verdict(prop, Outcome.HOLDS, why=why, rests_on_boundary=True)
+            return Verdict(prop, Outcome.HOLDS, why=ERROR_BEYOND, rests_on_boundary=True)
         if found.waits is Waits.ENDED:
             return Verdict(prop, Outcome.HOLDS)
         why = _describe(found)
@@ -300,7 +338,7 @@ class _Examination:
         if self.known_stall is not None and found.bound:
             return self.known_stall  # the loop says more than a wait that gets longer
         self.known_stall = self._stalled(None, why, Stall())
-        if (path := self._pending.run_to(exits[found.seed], self._system)) is None:
+        if (path := pending.run_to(exits[found.seed], self._system)) is None:
             return self.known_stall
         # The run may end in another state than the search has stored, because of symmetry or dead messages.
         actions = waits.endless_run(path[-1].state)
@@ -363,6 +401,14 @@ class _Examination:
         return evolve(
             self._verdict, outcome=Outcome.UNKNOWN, why=why, unconfirmed=unconfirmed, waits=Waits.GROWING
         )
+
+
+def _with_heal_scope(verdict: Verdict, scope: str) -> Verdict:
+    """Make a full pass say when the partition heals. Other waits were not followed, so it is never ``ENDED``."""
+    if verdict.waits > Waits.LEVEL:
+        return verdict
+    why = "; ".join(filter(None, [verdict.why, f"{HEAL_SCOPE} {scope}"]))
+    return evolve(verdict, why=why, rests_on_boundary=True, waits=Waits.LEVEL)
 
 
 def _steps_to_show(steps: Sequence[Transition]) -> int:

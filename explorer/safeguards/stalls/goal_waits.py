@@ -40,6 +40,8 @@ from .waiting_runs import is_heal
 LEVEL_WORK = 0.6
 """If the waits did not get longer, further doublings get this much work."""
 AUDITED_STATES = 12
+GRAPH_BYTES_PER_STEP, ROUNDS_BYTES_PER_STEP = 150, 350
+"""About the peak memory for building the graph of the waits, and for counting its rounds."""
 
 
 class WaitAuditError(Exception):
@@ -91,9 +93,12 @@ class WaitSearch:
 
     def _expand_all(self) -> Numbers:
         region, frontier, blocks = self._region, self._reached, []
+        step_count = 0
         while len(frontier):
             steps = region.steps(frontier)
             blocks.append(self._without_delayed_heals(steps) if self._heals_first else steps)
+            step_count += len(blocks[-1])
+            region.claim(GRAPH_BYTES_PER_STEP * step_count)
             frontier = np.unique(blocks[-1][:, 1])
             frontier = frontier[~mask_of(self._reached, len(region))[frontier]]
             if not self._must_last:
@@ -154,6 +159,7 @@ class WaitSearch:
 
     def longest_waits(self, *, pools: bool = True) -> dict[int, Wait]:
         """Return the longest wait from each seed from which some run leaves the bound."""
+        self._region.claim(ROUNDS_BYTES_PER_STEP * len(self._sources))
         rounds = Rounds(self._graph, list(self._truths.values()), self._is_far)
         waits = rounds.longest_waits(self._region.spend, pools=pools)
         return {seed: waits[seed] for seed in self.seeds[self.reaching(self.exits)[self.seeds]].tolist()}
@@ -235,9 +241,9 @@ class GoalWaits:
         narrow = self._follow(longest, Doubling(self._system, longest, keeps_messages=True))
         return narrow._replace(seed=result.seed) if narrow.waits is Waits.GROWING else result
 
-    def follow_briefly(self, exits: Sequence[Any], share: float) -> Followed:
-        """Like ``follow``, with a share of the work. A stall is still confirmed with all of it."""
-        self._region.max_work *= share
+    def follow_briefly(self, exits: Sequence[Any], max_work: float) -> Followed:
+        """Like ``follow``, with less work. A stall is still confirmed with all of it."""
+        self._region.max_work = max_work
         return self._follow(exits, Doubling(self._system, exits))
 
     def _follow(self, exits: Sequence[Any], doubling: Doubling) -> Followed:

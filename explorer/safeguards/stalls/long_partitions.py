@@ -9,10 +9,10 @@ discards all but the latest of them. It only chooses how long the real run holds
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
-from typing import cast
+from typing import NamedTuple, cast
 
 from everyway.explorer.growth.weighted_runs import WORK_PER_STATE
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
@@ -30,6 +30,8 @@ from .waiting_runs import WORK_PER_ELEMENT, EnabledStep, WaitingRun, WaitSemanti
 
 HELD_STEPS = (32, 64, 128, 256, 512, 1_024, 2_048)
 """The partition heals after each of these numbers of steps. The first needs no trial run."""
+SHORTER_HELD_STEPS = HELD_STEPS[:-2]
+"""These apply if a longer run already repeats the same timeouts and choices behind another partition."""
 COMPARED_STEPS = 12
 """Partitions count as one if they go on alike in the second half of this many steps."""
 KEPT_MESSAGES = 2
@@ -42,6 +44,18 @@ RUNS_AFTER_HEAL, WORK_AFTER_HEAL = 3, 0.1
 """The limits of the search for a loop after each heal."""
 
 
+class _Activity(NamedTuple):
+    """A step, without the contents of the messages that it handles and sends."""
+
+    label: Hashable
+    sent: tuple[Hashable, ...]
+    is_delivery: bool
+
+    @classmethod
+    def of(cls, step: EnabledStep) -> _Activity:
+        return cls(step.label, tuple(map(route_of, step.action.sent)), step.action.envelope is not None)
+
+
 class LongPartitions:
     """Continues runs that end with a goal owed and a fair heal enabled."""
 
@@ -51,7 +65,7 @@ class LongPartitions:
 
     def find_stall(self, starts: Iterable[Path]) -> RepeatedLoop | None:
         """Return a run without progress, or None. Raises ``OutOfWorkError`` if a suspected one is too long to check."""
-        searches = [self._heal_later_and_later(start) for start in self._distinct(starts)]
+        searches = [self._heal_later_and_later(start, lengths) for start, lengths in self._distinct(starts)]
         max_work = self._semantics.work + TRIAL_WORK
         for _ in HELD_STEPS:
             for search in searches:
@@ -61,25 +75,30 @@ class LongPartitions:
                     return found
         return None
 
-    def _distinct(self, starts: Iterable[Path]) -> list[Path]:
-        """Return one start for each set of steps and messages that a partition makes the nodes repeat."""
-        by_activity: dict[Hashable, Path] = {}
+    def _distinct(self, starts: Iterable[Path]) -> Iterator[tuple[Path, Sequence[int]]]:
+        """Yield one start for each activity that a partition makes the nodes repeat, and the lengths to hold it for."""
+        by_activity: dict[frozenset[_Activity], Path] = {}
         for start in starts:
             run = WaitingRun(self._semantics, start[-1].state)
             with suppress(ModelError):
                 steps = list(islice(self._hold(run), COMPARED_STEPS // 2, COMPARED_STEPS))
-                activity = frozenset((step.label, *map(route_of, step.action.sent)) for step in steps)
+                activity = frozenset(map(_Activity.of, steps))
                 by_activity.setdefault(activity, start)
-        return list(by_activity.values())
+        covered: set[_Activity] = set()
+        for activity in sorted(by_activity, key=len):  # the fewer steps a retry has, the more retries fit
+            retries = {one for one in activity if not one.is_delivery}
+            is_covered = bool(retries) and retries <= covered
+            yield by_activity[activity], SHORTER_HELD_STEPS if is_covered else HELD_STEPS
+            covered |= retries
 
-    def _heal_later_and_later(self, start: Path) -> Iterator[RepeatedLoop | None]:
-        """Yield the result for each of ``HELD_STEPS``, until the partition can be held no longer."""
+    def _heal_later_and_later(self, start: Path, lengths: Sequence[int]) -> Iterator[RepeatedLoop | None]:
+        """Yield the result for each length, until the partition can be held no longer."""
         trial = WaitingRun(self._semantics, start[-1].state)
         trial_steps = self._hold_without_backlog(trial)
         with suppress(ModelError):  # the model need not work beyond its boundary
-            for length in HELD_STEPS:
+            for length in lengths:
                 steps = list(islice(trial_steps, length - trial.length))
-                is_first = length == HELD_STEPS[0]
+                is_first = length == lengths[0]
                 if is_first or self._stall_after_heal((*start, *visits_of(steps[-1:]))) is not None:
                     real_steps = islice(self._hold(WaitingRun(self._semantics, start[-1].state)), length)
                     yield self._stall_after_heal((*start, *visits_of(real_steps)))

@@ -8,9 +8,10 @@ supports no pass. A livelock whose rounds get longer has no such loop; ``goal_wa
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import cycle, islice
+from random import Random
 from typing import Any, NamedTuple
 
 from everyway.explorer.verdict import Path
@@ -37,6 +38,10 @@ BIASED_STEPS = (0, 0, 10, 40)
 """A run begins with one of these numbers of steps under random weights, which delay a repair or build a backlog."""
 FAIR_SHARES = (0.0, 0.5, 0.9)
 """After that, it takes the most delayed step with one of these probabilities, and otherwise any step."""
+MAX_LATENCIES = (0, 16, 48)
+"""Unless 0 is chosen, each label gets a fixed latency of up to so many steps instead. Such a run soon is periodic."""
+MAX_GOAL_DELAY_STEPS = 12
+"""A run that has put off a fair step to the goal for longer is given up, because that step rarely gets disabled."""
 MAX_RUNS_WITHOUT_NEW_STATE = 40
 SHORTENING_WORK = 0.1
 """After a loop has passed its trial, further runs look for a shorter one with this much work."""
@@ -96,6 +101,21 @@ def repeat(semantics: WaitSemantics, start: Any, loop: Loop) -> Iterator[Loop]:
         if not semantics.is_violated_by(step.after for step in steps):
             return
         yield steps
+
+
+def _new_scheduler(run: WaitingRun, rng: Random) -> Callable[[list[EnabledStep]], EnabledStep]:
+    """Return a function that chooses the next step of a run, and puts off no fair step for long."""
+    fair_share = rng.choice(FAIR_SHARES)
+    max_latency = rng.choice(MAX_LATENCIES)
+    latencies: defaultdict[Hashable, float] = defaultdict(lambda: max_latency * rng.random())
+
+    def choose(options: list[EnabledStep]) -> EnabledStep:
+        if max_latency:
+            return max(options, key=lambda step: run.delay_of(step) - latencies[step.label])
+        rng.shuffle(options)
+        return run.most_delayed(options) if rng.random() < fair_share else options[0]
+
+    return choose
 
 
 def _rotations(loop: Loop) -> Iterator[Loop]:
@@ -158,8 +178,8 @@ class LoopSearch:
         rng = semantics.runs.random
         choose_by_weight = semantics.runs.new_chooser()
         biased_steps = rng.choice(BIASED_STEPS)
-        fair_share = rng.choice(FAIR_SHARES)
         run = WaitingRun(semantics, start[-1].state)
+        choose_fairly = _new_scheduler(run, rng)
         steps: list[EnabledStep] = []
         positions: defaultdict[Hashable, list[int]] = defaultdict(list)
         tried: set[Hashable] = set()
@@ -174,16 +194,21 @@ class LoopSearch:
                 if loop and (first_round := self._try(run.state, loop)):
                     return ProposedLoop((*start, *visits_of(steps)), first_round)
                 alike.append(len(steps))
-            if not options or semantics.work > max_work:
+            if not options or semantics.work > max_work or self._keeps_refusing_goal(run):
                 break
-            rng.shuffle(options)
             if len(steps) < biased_steps:
                 _, step = choose_by_weight([(option.action, option) for option in options])
             else:
-                step = run.most_delayed(options) if rng.random() < fair_share else options[0]
+                step = choose_fairly(options)
             run.take(step)
             steps.append(step)
         return None
+
+    def _keeps_refusing_goal(self, run: WaitingRun) -> bool:
+        return any(
+            run.delay_of(step) > MAX_GOAL_DELAY_STEPS and not self._semantics.keeps_waiting(step.after)
+            for step in run.enabled
+        )
 
     def _may_stop(self, run: WaitingRun) -> bool:
         """Return whether a fair run may stay in its state for ever, and violates the promise if it does."""

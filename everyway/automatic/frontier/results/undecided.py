@@ -113,7 +113,8 @@ def weakest_at_boundary(evidence: Evidence, name: str) -> Verdict | None:
     if default in notes and default not in held:
         return notes[default]
     # Other checks count only if they have passed. ``why_undecided`` reports the rest.
-    passes = [notes[config] for config in sorted(held & notes.keys())]
+    configs = sorted(held & notes.keys(), key=lambda config: (evidence.bounding.level(name, config), config))
+    passes = [notes[config] for config in configs]
     return weakest(passes) if passes else None
 
 

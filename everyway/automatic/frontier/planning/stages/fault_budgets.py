@@ -8,6 +8,7 @@ from everyway.automatic.frontier.checks.work import work_of
 from everyway.automatic.frontier.planning.requests import Batches
 from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState, explicit
 from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
+from everyway.explorer.verdict import HEAL_SCOPE, NARROWED_SCOPE
 
 from .sizes import complete_samples
 
@@ -16,7 +17,7 @@ def remove_limits(state: PlanState) -> Batches:
     """Try any number of each fault, then of all that a promise survives."""
     space = state.space
     yield from _exceed_assumptions(state)
-    axes = [axis for axis in state.faults if _may_raise(state, axis, 1)]
+    axes = [axis for axis in state.faults if _may_raise(state, axis, 1, is_last=True)]
     # For an explicit search, any number of duplicates has infinitely many states.
     yield explicit([space.alone(axis, ANY) for axis in axes if axis.name != "duplicates"], state.slice)
     together = [
@@ -55,10 +56,18 @@ def _raise_while_cheap(state: PlanState) -> Batches:
         yield explicit([state.raised(axis, count) for axis in axes], state.slice / 2)
 
 
-def _may_raise(state: PlanState, axis: Axis, count: int) -> bool:
-    """Return whether a cheap, complete check has used up its budget of a fault."""
+def _may_raise(state: PlanState, axis: Axis, count: int, *, is_last: bool = False) -> bool:
+    """Return whether a cheap, complete check has used up its budget of a fault.
+
+    With the heal first, few waits take about the same work under any budget. That work does not count if the next
+    check ``is_last``, because it is then spent only once more.
+    """
     result = state.history.explicit.get(state.raised(axis, count))
     if result is None or not result.is_complete or result.coverage is None:
         return False
-    is_cheap = EXPECTED_GROWTH * work_of(result.effort, result.effort.moves) <= state.slice
+    work = work_of(result.effort, result.effort.moves)
+    has_few_waits = any(HEAL_SCOPE in one.why and NARROWED_SCOPE not in one.why for one in result.verdicts)
+    if is_last and has_few_waits:
+        work -= result.effort.extra_work
+    is_cheap = EXPECTED_GROWTH * work <= state.slice
     return is_cheap and axis.name in result.coverage.struck and axis.name in result.coverage.exhausted

@@ -1,0 +1,174 @@
+"""If retries pile up behind a partition, it heals at the bound. A client that gives up later must still stall."""
+
+import math
+
+import pytest
+from attrs import evolve, frozen
+
+from everyway import (
+    Fairness,
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    always,
+    check,
+    climb,
+    durable,
+    eventually,
+    on,
+    timeout,
+)
+from everyway.explorer import Verdict, Waits
+from everyway.explorer.safeguards.stalls import examination, long_partitions
+from everyway.explorer.safeguards.stalls.goal_waits import Followed, GoalWaits
+from everyway.explorer.verdict import NARROWED_SCOPE, weakest
+from everyway.language.semantics.bound import Bound
+from everyway.reports.frontier_table import cell
+
+NEVER = 10**9
+FINISHES = eventually(lambda world: world["client"].is_done, name="finishes")
+
+
+class Attempt(Message):
+    number: int
+
+
+@frozen
+class Client(Node):
+    can_crash = False
+    tries: int
+    attempt: int = durable(0)
+    is_done: bool = durable(False)
+
+    @timeout
+    def retry(self):
+        if not self.is_done and self.attempt < self.tries:
+            return self.become(attempt=self.attempt + 1).send("server", Attempt(self.attempt + 1))
+
+    @on(Attempt)
+    def finish(self, answer):
+        if answer.number == self.attempt < self.tries:
+            return self.become(is_done=True)
+
+
+@frozen
+class Server(Node):
+    can_crash = False
+    window: int
+
+    @on(Attempt)
+    def answer(self, attempt):
+        if attempt.number <= self.window:
+            return self.send("client", attempt)
+
+
+@frozen
+class Retries(Protocol):
+    tries: int = NEVER
+    window: int = NEVER
+    fairness = Fairness(heals="weak")
+
+    def nodes(self):
+        return {"client": Client(self.tries), "server": Server(self.window)}
+
+
+@pytest.fixture
+def heals_first(monkeypatch):
+    """Skip the search that would find the waits too many."""
+    monkeypatch.setattr(examination, "HEAL_FIRST_WORK", math.inf)
+
+
+@pytest.fixture
+def short_partitions(monkeypatch):
+    monkeypatch.setattr(long_partitions, "HELD_STEPS", (8,))
+
+
+def verdict_on(model, fault="partitions", **options):
+    return check(model, FINISHES, bound="client.attempt=4", **{fault: 1}, **options)["finishes"]
+
+
+@pytest.mark.slow
+def test_a_pass_says_when_the_partition_heals(heals_first):
+    verdict = verdict_on(Retries())
+    assert (verdict.outcome, verdict.waits) == (Outcome.HOLDS, Waits.LEVEL)
+    assert verdict.why == "the partition heals while client.attempt ≤ 4"
+
+
+@pytest.mark.parametrize(
+    ("model", "options"),
+    [
+        (Retries(tries=6), {}),
+        (Retries(tries=100), {}),
+        (Retries(tries=100), {"fault": "cuts", "network": "fifo"}),
+        pytest.param(Retries(window=100), {}, marks=pytest.mark.slow),
+        pytest.param(Retries(tries=1_000), {}, marks=[pytest.mark.slow, pytest.mark.campaign]),
+    ],
+    ids=repr,
+)
+def test_a_design_that_fails_only_after_a_long_partition_stalls(heals_first, model, options):
+    verdict = verdict_on(model, **options)
+    assert verdict.has_stalled
+    assert verdict.unconfirmed.verdict.path[-1].state["client"].attempt >= min(model.tries, model.window)
+
+
+@pytest.mark.slow
+def test_the_run_after_a_long_partition_is_real(heals_first):
+    report = check(Retries(tries=60), FINISHES, bound="client.attempt=2", partitions=1)
+    assert len(report.unconfirmed_trace(report["finishes"]).steps) == 2 + 3 * 60
+
+
+def test_a_long_partition_that_cannot_be_followed_allows_no_full_pass(monkeypatch, heals_first):
+    monkeypatch.setattr(long_partitions, "REAL_RUN_WORK", 0)
+    assert verdict_on(Retries()).is_partial
+
+
+def test_a_partition_that_need_not_heal_is_not_healed(heals_first):
+    assert verdict_on(Retries(), fairness="heals=none").has_stalled
+
+
+@pytest.mark.parametrize("engine", ["tables", "reference"])
+def test_waits_that_are_still_too_many_are_followed_from_a_smaller_bound(
+    monkeypatch, heals_first, short_partitions, engine
+):
+    follow = GoalWaits.follow
+    seen = []
+
+    def follow_only_early_exits(waits, exits):
+        seen.append({world["client"].attempt for world in exits})
+        return Followed(Waits.UNFOLLOWED) if len(seen) == 1 else follow(waits, exits)
+
+    monkeypatch.setattr(GoalWaits, "follow", follow_only_early_exits)
+    assert (
+        verdict_on(Retries(), engine=engine).why
+        == f"the partition heals while client.attempt ≤ 2{NARROWED_SCOPE}"
+    )
+    assert seen == [{5}, {3}]
+
+
+def test_a_smaller_bound_without_a_partition_allows_no_full_pass(monkeypatch, heals_first, short_partitions):
+    monkeypatch.setattr(
+        GoalWaits,
+        "follow",
+        lambda _, exits: Followed(Waits.UNFOLLOWED if exits[0]["client"].attempt else Waits.ENDED),
+    )
+    monkeypatch.setattr(examination, "NARROW_RISE", -1)
+    assert verdict_on(Retries()).is_partial
+
+
+def test_combined_passes_keep_the_narrowest_restriction_on_heals():
+    healed = Verdict(FINISHES, Outcome.HOLDS, why="the partition heals while n ≤ 4", waits=Waits.LEVEL)
+    narrowed = evolve(healed, why=f"the partition heals while n ≤ 2{NARROWED_SCOPE}")
+    level = evolve(healed, why="level", followed_to=Bound.parse("n=64"))
+    assert weakest([level, healed]).why == f"level; {healed.why}"
+    assert weakest([healed, narrowed, level]).why == f"level; {narrowed.why}"
+
+
+@pytest.mark.slow
+@pytest.mark.campaign
+def test_following_a_partition_does_not_lower_the_claim_about_safety():
+    is_asked = always(
+        lambda world: world["client"].attempt > 0 or not world["client"].is_done, name="is asked"
+    )
+    found = climb(Retries(), FINISHES, is_asked, quick=True, workers=1, within=math.inf)
+    assert [(cell(one, "partitions").text, one.is_partial) for one in found.standings] == [("any", False)] * 2
