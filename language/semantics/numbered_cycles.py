@@ -18,6 +18,7 @@ from typing import Any
 from attrs import evolve
 
 from everyway.language.faults import FAULT_KINDS
+from everyway.language.network import Network
 from everyway.language.world import Timer, World
 from everyway.support.errors import ModelError
 from everyway.support.naming import order_key
@@ -25,9 +26,9 @@ from everyway.support.naming import order_key
 from .configuration import Configuration
 from .due_timeouts import timer_of
 from .handler_outcome import HandlerOutcome
-from .livelocks import BottomComponent
+from .livelocks import STEPS_PER_EXPANSION, BottomComponent
 from .retry_cycles import MAX_CACHED_WORLDS, Expansion, HeldTimeout, ReleaseOrder, Steps
-from .shape_cycles import ITEMS_PER_STEP, ShapeCycle, ShapeGraph
+from .shape_cycles import MESSAGES_PER_STEP, ShapeCycle, ShapeGraph
 from .shapes import GrowingFields, owned_values, without_numbers
 from .timeout_steps import (
     NO_TIMERS,
@@ -172,7 +173,9 @@ class NumberedCycles:
         return self._graphs[-1]
 
     def _spend_on(self, world: World) -> None:
-        self._spend(1 + len(world.in_flight()) // ITEMS_PER_STEP)
+        are_redelivered = Network.SET in self._system.networks
+        messages_per_expansion = STEPS_PER_EXPANSION if are_redelivered else MESSAGES_PER_STEP
+        self._spend(1 + len(world.in_flight()) // messages_per_expansion)
 
     def _spend(self, expansions: int) -> None:
         self.expansions += expansions

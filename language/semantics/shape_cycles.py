@@ -31,7 +31,7 @@ MAX_STEPS_OUTSIDE = 100
 """A sample may lack some shapes of a cycle. So a long run may leave the known ones for this many steps."""
 DELIVERY_WEIGHT = 3
 """In a random run, a delivery is so many times as likely as another step, so that messages do not pile up."""
-ITEMS_PER_STEP = 64
+MESSAGES_PER_STEP, ENTRIES_PER_STEP = 64, 512
 """The time of a step doubles with this many messages in flight, or entries in a log."""
 SHAPES_PER_EXPANSION = 100
 """Visiting this many cached worlds takes as long as expanding one."""
@@ -72,7 +72,9 @@ class ShapeCycle:
             steps_unchecked += 1
             is_checked = steps_unchecked >= MAX_STEPS_OUTSIDE  # shapes would take most of the time
             if is_checked and self.graph.shape_of(world) in self.shapes:
-                steps_left -= steps_unchecked * (1 + longest_collection(world) // ITEMS_PER_STEP)
+                cost = 1 + len(world.in_flight()) // MESSAGES_PER_STEP
+                cost += longest_collection(world) // ENTRIES_PER_STEP
+                steps_left -= steps_unchecked * cost
                 if steps_left <= 0:
                     return True
                 steps_unchecked = 0
