@@ -196,7 +196,7 @@ def test_a_timer_that_the_bound_keeps_waiting_prevents_a_pass():
     promise = never(lambda world: world["idle"].has_flushed, name="flushed")
     report = check(WithIdleLog(), promise, bound="Clock.count=2", reduce=True)
     [verdict] = ReducedSearch(report.system, [promise]).run().verdicts()
-    assert (report.outcome, verdict.outcome) == (Outcome.UNKNOWN, Outcome.UNKNOWN)
+    assert (report.outcome, verdict.outcome) == (Outcome.VIOLATED, Outcome.UNKNOWN)
     assert verdict.why == "the reduced run needs an early timeout or a step beyond the bound"
 
 
