@@ -113,7 +113,7 @@ def _row(
     for column in shown:
         found = cell(standing, column.kind)
         right_edge += column.width
-        if text.cell_len + GAP + len(found.text) > right_edge:
+        if text.cell_len + len(found.text) >= right_edge:
             yield text
             text = Text()
         text.append(found.text.rjust(right_edge - text.cell_len), _LINE_STYLES[found.kind])
