@@ -33,7 +33,7 @@ MIN_BOUND = 4
 FAULTS = [{"crashes": 0}, {"losses": 1}, {"crashes": 1, "restarts": 1}, {"duplicates": 1}, {"premature": 1}]
 LINK_FAULTS = [{"partitions": 1}, {"cuts": 1}]
 ALLOWED_ANSWERS = {True: ("pass", "starved"), False: ("violated", "stall", "starved")}
-"""By whether the finite twin keeps the promise. A counter does change one thing: no late timeout fires in its cycle."""
+"""By whether the finite twin keeps the promise. A timer still starves if its numbered cycle is not confirmed."""
 
 
 class Token(Message): ...

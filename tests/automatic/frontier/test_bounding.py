@@ -247,6 +247,12 @@ class Flusher(Node):
             return self.become(has_flushed=True)
 
 
+@pytest.fixture
+def no_numbered_cycles(monkeypatch):
+    """Keeps a timer waiting beside numbered traffic, as in a search that is too large to repeat."""
+    monkeypatch.setattr("everyway.explorer.decide.MAX_NUMBERED_STATES", 0)
+
+
 class WithTimer(Orders):
     def nodes(self):
         return super().nodes() | {"flusher": Flusher()}
@@ -259,6 +265,7 @@ class WithTimer(Orders):
         (always(lambda world: not world["flusher"].has_flushed, name="waits"), Outcome.UNKNOWN),
     ],
 )
+@pytest.mark.usefixtures("no_numbered_cycles")
 def test_a_waiting_timer_leaves_open_only_what_early_timeouts_break(promise, outcome):
     assert check(WithTimer(), promise, bound={"client.issued": 2}, crashes=0).outcome is outcome
 
@@ -292,6 +299,7 @@ class SendsLate(Orders):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("no_numbered_cycles")
 def test_a_fault_is_not_called_harmless_because_a_waiting_timer_has_sent_nothing():
     no_gap = always(lambda world: not world["shop"].missed, name="no gap")
     found = search(SendsLate(), no_gap, 10)
