@@ -128,8 +128,8 @@ def test_a_run_with_an_excluded_loss_is_not_the_second_answer():
 @pytest.mark.slow
 def test_each_open_cell_beside_a_stall_has_a_reason():
     found = climb(str(DISPATCH), max_work=2, workers=1, fairness="restarts=none")
-    cells = {kind: cell(found["leader finishes"], kind).text for kind in columns(found)}
-    assert {kind for kind, text in cells.items() if text == "?"} == set(found.undecided_reasons)
+    open_kinds = {kind for kind in columns(found) for one in found.standings if cell(one, kind).text == "?"}
+    assert open_kinds == set(found.undecided_reasons)
 
 
 def test_json_has_the_steps_that_the_round_of_a_stall_refers_to():

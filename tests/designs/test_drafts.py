@@ -5,7 +5,6 @@ Each file in ``drafts/`` has a model ``Right``, most have ``Wrong``, and a last 
 - ``FAULTS``: the budgets under which ``Right`` keeps all promises, and the bug shows.
 - ``BOUND``: a bound under which a single check ends.
 - ``BREAKS`` or ``STALLS``: the promise that ``Wrong`` violates, or for which it makes no progress beyond any bound.
-- ``UNFOLLOWED``, rarely: why some other fault gives ``Right`` too many waits to follow.
 """
 
 import json
@@ -84,8 +83,6 @@ def test_plain_check_shows_the_bug_or_states_its_bound(name, version):
         assert draft.get("BREAKS", draft.get("STALLS")) in report["verdict"]
         recheck = shlex.split(report["recheck"])[1:]
         assert CliRunner().invoke(app, recheck, catch_exceptions=False).exit_code == code, recheck
-    elif "UNFOLLOWED" in draft:
-        assert report["verdict"].startswith("Partly checked")
     else:
         assert report["verdict"].startswith("No bug found")
 

@@ -76,4 +76,3 @@ class Wrong(Right):
 FAULTS = {"losses": 1}
 BOUND = {"client.number": 3}
 STALLS = "the client is served"
-UNFOLLOWED = "during a partition, any number of requests pile up"

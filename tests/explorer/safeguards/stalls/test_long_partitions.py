@@ -167,8 +167,14 @@ def test_combined_passes_keep_the_narrowest_restriction_on_heals():
 @pytest.mark.slow
 @pytest.mark.campaign
 def test_following_a_partition_does_not_lower_the_claim_about_safety():
+    class WithoutParameters(Protocol):
+        fairness = Retries.fairness
+
+        def nodes(self):
+            return Retries().nodes()
+
     is_asked = always(
         lambda world: world["client"].attempt > 0 or not world["client"].is_done, name="is asked"
     )
-    found = climb(Retries(), FINISHES, is_asked, quick=True, workers=1, within=math.inf)
+    found = climb(WithoutParameters(), [FINISHES, is_asked], quick=True, workers=1, within=math.inf)
     assert [(cell(one, "partitions").text, one.is_partial) for one in found.standings] == [("any", False)] * 2
