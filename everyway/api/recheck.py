@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import time
 from contextlib import suppress
 
 from attrs import evolve
 
 from everyway.automatic.frontier.frontier import Break, Ending, Frontier
 from everyway.explorer import Check, Limits, Outcome, Verdict
+from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.growth.probe import MAX_SECONDS, is_library_model, probe_growth
 from everyway.language import ModelError, System
 from everyway.language.boundary import parts_of
@@ -54,21 +56,24 @@ def bounded_around(
     return check.with_added_bound(parts_of(check.system).widen(bound, states) | check.bound)
 
 
-def finding_again(frontier: Frontier, found: Break) -> Check | None:
+def finding_again(frontier: Frontier, found: Break, deadline: float) -> Check | None:
     """Return a single check that is known to find a break; None if there is none.
 
     A shortest run, a stall and an unreached goal come from an exhaustive search. Any other run may come from a sample,
     and lie far beyond the reach of a breadth-first search. So its check is tried, first plainly and then reduced.
+    These tries end at Ctrl-C, or soon after the ``deadline``, which is a value of ``time.monotonic()``.
     """
     check, verdict = recheck_of(frontier, found), found.verdict
     if verdict.is_shortest or verdict.path is None or verdict.outcome is Outcome.UNKNOWN:
         return check
-    seconds = HURRIED_PROBE_SECONDS if _is_hurried(frontier) else None
+    began = time.monotonic()
+    seconds = max(HURRIED_PROBE_SECONDS, 0.0 if _is_hurried(frontier) else deadline - began)
     limits = Limits(max_seconds=seconds, max_memory=frontier.max_memory)
     plain = evolve(check, limits=limits, search="bfs", engine="auto", reduce=False, stop_when_decided=True)
-    for candidate in (plain, evolve(plain, reduce=True)):
-        with suppress(ModelError):  # the printed command would end with it too
-            if run_briefly(candidate, RECHECK_WORK).verdicts[0].outcome is Outcome.VIOLATED:
+    with interruptible(), suppress(ModelError):  # the printed command would end with that error too
+        for candidate in (plain, evolve(plain, reduce=True)):
+            report = run_briefly(candidate, RECHECK_WORK, spent_seconds=time.monotonic() - began)
+            if report.verdicts[0].outcome is Outcome.VIOLATED:
                 return candidate
     return None
 

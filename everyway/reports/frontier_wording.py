@@ -645,15 +645,15 @@ def break_command(found: Break, words: Sequence[str], options: Sequence[str]) ->
     return command_line(["everyway", "check", *words, *environment, *_check_arguments(found), *options])
 
 
-def recheck_command(frontier: Frontier, words: Sequence[str], same_search: str) -> str:
+def recheck_command(frontier: Frontier, words: Sequence[str], same_search: str, deadline: float) -> str:
     """Return the command that finds the leading bug or stall, to run on a fix; empty if there is no such run.
 
-    That is a single check if one finds it, and otherwise ``same_search``, which repeats the automatic search.
+    That is a single check if one finds it by the deadline. Otherwise ``same_search`` repeats the automatic search.
     """
     found = break_to_show(frontier)
     if found is None or not found.is_mistake or frontier.outcome is Outcome.HOLDS:
         return ""
-    if (check := finding_again(frontier, found)) is None:
+    if (check := finding_again(frontier, found, deadline)) is None:
         return same_search
     return break_command(evolve(found, check=check), words, ["--reduce"] if check.reduce else [])
 
