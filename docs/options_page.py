@@ -16,7 +16,7 @@ everyway check 2pc --participants 3 --crashes 1:C -p agreement
 ```
 
 A model's parameters, such as `--participants`, are options too; `everyway show MODEL` lists them.
-[Commands](commands.md) has the purpose of each command, quantities, files and exit codes.
+[Commands](commands.md) has the purpose of each command, and the rules for quantities and files.
 Every command takes `--debug`, which shows tracebacks.
 
 An option that several commands share is listed only under `check`. `everyway COMMAND --help` lists the options that
