@@ -73,10 +73,10 @@ def raise_far(state: PlanState) -> Batches:
 
 
 def raise_late(state: PlanState) -> Batches:
-    """Raise the level of the report, then that of each cell alone, and at last try to do without a bound."""
+    """Raise the level of the report, then under delays and in each cell alone, and at last try without a bound."""
     yield from state.for_slices(3, _raise_all(state))
-    yield from state.for_slices(2, _raise_cells(state))
     yield from _raise_under_delays(state)
+    yield from state.for_slices(2, _raise_cells(state))
     yield from _lift(state)
     yield from _reduce_without_bound(state)
 
