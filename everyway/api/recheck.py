@@ -12,6 +12,7 @@ from everyway.explorer import Check, Limits, Outcome, Verdict
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.growth.probe import MAX_SECONDS, is_library_model, probe_growth
 from everyway.language import ModelError, System
+from everyway.language.action import is_fault
 from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.transition_system import fault_budgets, has_parts
@@ -20,6 +21,8 @@ from .check import run_briefly
 
 RECHECK_WORK = 1.5
 """The limit of each search that tries a check before it is printed, in units of about a second."""
+DEEP_STEPS, DEEP_FAULTS = 20, 3
+"""In a model that needs a bound, such a run is not tried. For Raft, the tries fail and take as long as the search."""
 HURRIED_PROBE_SECONDS = 1.0
 """After Ctrl-C or the end of ``--within``, the user expects a quick exit. A stuck handler gets no more either."""
 
@@ -66,6 +69,9 @@ def finding_again(frontier: Frontier, found: Break, deadline: float) -> Check | 
     check, verdict = recheck_of(frontier, found), found.verdict
     if verdict.is_shortest or verdict.path is None or verdict.outcome is Outcome.UNKNOWN:
         return check
+    faults = sum(is_fault(visit.action) for visit in verdict.path[1:])
+    if check.bound and len(verdict.path) > DEEP_STEPS and faults >= DEEP_FAULTS:
+        return None
     began = time.monotonic()
     seconds = max(HURRIED_PROBE_SECONDS, 0.0 if _is_hurried(frontier) else deadline - began)
     limits = Limits(max_seconds=seconds, max_memory=frontier.max_memory)
