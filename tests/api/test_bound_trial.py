@@ -3,6 +3,7 @@
 import importlib
 import logging
 import runpy
+from unittest.mock import Mock
 
 import pytest
 from attrs import frozen
@@ -215,3 +216,10 @@ def test_the_written_test_of_a_stall_fails_on_the_draft_and_passes_on_its_repair
         runpy.run_path(str(file))["test_finishes"]()
     file.write_text(file.read_text("utf-8").replace("Retry()", "Retry(second_chance=2)"), "utf-8")
     runpy.run_path(str(file))["test_finishes"]()
+
+
+@pytest.mark.parametrize("assertion", [assert_holds, assert_violated, assert_survives])
+def test_ctrl_c_during_a_trial_stops_the_test_run(monkeypatch, assertion):
+    monkeypatch.setattr("everyway.api.growth_trial.try_bound", Mock(side_effect=KeyboardInterrupt))
+    with pytest.raises(KeyboardInterrupt):
+        assertion(Retry(), counts_up, losses=1)
