@@ -22,7 +22,6 @@ class Order(Message):
 
 @frozen
 class Client(Node):
-    can_fail = False
     issued: int = durable(0)
 
     @choice
@@ -31,7 +30,6 @@ class Client(Node):
 
 @frozen
 class Shop(Node):
-    can_fail = False
     latest: int = durable(0)
 
     @on(Order)
