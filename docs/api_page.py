@@ -68,7 +68,7 @@ GUIDES = {
 EXPLAINED_ELSEWHERE = {
     "Process": "../how-to/calls.md#methods-and-faults",
     "Network": "../how-to/models.md#networks",
-    "Timeouts": "../how-to/models.md#timeouts",
+    "Timeouts": "../how-to/timeouts.md",
     "Shared": "../how-to/shared-variables.md",
     "Faults": "options.md#check",
     "Run": "../applications/live.md#actors-and-the-check",

@@ -12,21 +12,25 @@ from everyway.language import UsageError, did_you_mean
 
 PARTS = ("learn", "how-to", "applications", "reference", "internals")
 """The folders of the manual. No two pages have the same file name, so a page is named without its folder."""
-LESSONS = ("programs", "models", "calls", "shared-variables")
+LESSONS = ("programs", "models", "timeouts", "counters", "calls", "shared-variables")
 """The pages and sections that ``everyway learn`` prints by default."""
 MOVED = {
+    "bounds": "checks",
     "bridge": "theories#bridges",
     "choosing": "README#choosing-how-to-check",
     "databases": "check-your-code#databases",
     "decision-diagrams": "big-searches#decision-diagrams",
+    "frontier": "checks",
     "frontiers": "library",
     "platforms": "install",
     "probability": "liveness#probability",
     "programs": "commands#for-programs-that-write-models",
     "reference": "api",
     "refinement": "liveness#refinement",
+    "run-page": "pictures#the-run-page",
+    "searches": "checks",
     "state-counts": "library",
-    "strength": "frontier#mutation-testing",
+    "strength": "checks#mutation-testing",
     "symbolic": "theories#symbolic-checking",
     "tour": "classics",
     "tour.zh": "classics.zh",

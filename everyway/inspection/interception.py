@@ -1,4 +1,7 @@
-"""Reports the calls of some functions while a block runs, and leaves no trace afterwards, unlike an audit hook."""
+"""Reports the calls of some functions while a block runs, and leaves no trace afterwards, unlike an audit hook.
+
+A module that stores such a function during the block keeps the wrapper, which then behaves like the function.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,14 @@
-"""Proves that undeliverable messages pile up: finds a run that adds some, changes nothing else, and so can repeat."""
+"""Proves that undeliverable messages pile up: finds a run that adds some, changes nothing else, and so can repeat.
+
+The check is then repeated with a cap on these messages (``safeguards/undeliverable.py``). It stores every copy instead,
+and so may need a bound, in these cases:
+
+- A promise, ``is_final`` or the boundary reads these messages in flight.
+- A progress promise or a late timeout depends on states beyond the boundary.
+- A counterexample depends on a late timeout that the repeating run keeps waiting.
+- Duplicates have no limit, losses have no limit and there is an observer, or a ``connection`` can still break.
+- The check has time bounds or checkpoints, or runs on MPI.
+"""
 
 from __future__ import annotations
 

@@ -58,12 +58,11 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
     [
         ("README.md", 1),
         ("docs/learn/testing.md", 3),
-        ("docs/how-to/frontier.md", 2),
+        ("docs/how-to/checks.md", 2),
         ("docs/learn/tutorial.md", 1),
         ("docs/reference/json.md", 0),
         ("docs/reference/api.md", 0),
         ("docs/reference/library.md", 0),
-        ("docs/how-to/bounds.md", 0),
         ("docs/learn/coming-from.md", 0),
         ("docs/applications/consistency.md", 0),
         ("docs/how-to/liveness.md", 0),

@@ -1,6 +1,6 @@
 """Late timeouts against the timed engine, with timeouts far longer than delays. The two share no rule on timeouts.
 
-They must reach the same node states, apart from the limits in ``docs/reference/semantics.md``.
+They must reach the same node states, apart from the limits in ``docs/how-to/timeouts.md``.
 """
 
 import pytest
