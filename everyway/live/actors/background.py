@@ -2,6 +2,8 @@
 
 A script's interpreter would drop some of it, but a server would go on. So the tasks and daemon threads that the user's
 code has started get some time to end. Whatever remains is named, unless it belongs to a driver or a pool.
+
+A thread from ``_thread`` or from C that still runs is dropped without a notice.
 """
 
 from __future__ import annotations

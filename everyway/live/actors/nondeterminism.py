@@ -1,6 +1,8 @@
 """Notes where the user's code depends on something that is fixed in actors, but differs between real processes.
 
 A fork cannot get another hash seed, because its dictionaries were built with the old one. So these uses are named.
+
+A short id is not recognised if it is joined from calls of ``choice``, or shortened later.
 """
 
 from __future__ import annotations

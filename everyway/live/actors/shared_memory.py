@@ -3,6 +3,9 @@
 Each actor is a process of its own, so the reader would never see the change, and a test could pass for that reason.
 A reader reads what its code names: its variables, the attributes that it mentions, and all of a value that it uses as a
 whole. That memory is compared before each request of an actor, except for what ``safe_memory.py`` knows to be safe.
+
+Memory that a reader reaches only through a library is missed. Of application code that uses a library, only public
+numbers, containers, mocks and SQLite connections are watched, and only if that code writes nothing itself.
 """
 
 from __future__ import annotations

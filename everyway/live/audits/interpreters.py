@@ -5,6 +5,8 @@ It counts only if the same schedule passes in each control, in which all actors 
 
 The imports take seconds. So by default they follow only a search that took longer, or whose actors handle a set or
 send a value that may come from the import.
+
+The interpreters may all order a set alike by chance, and they share the name of the host.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A statement is one step, so the search cannot run two of them at once. But it does show which ones overlap: each waits
 for the other's rows in some schedule. Such a pair is named, unless its text shows that the orders agree.
+
+Statements that lock rows inside a function or a ``WITH`` clause are named only if they differ just in the order of
+their values.
 """
 
 from __future__ import annotations

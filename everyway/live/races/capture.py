@@ -1,4 +1,7 @@
-"""Reads the servers as a running test sees them, with the rows of the transaction that wraps it."""
+"""Reads the servers as a running test sees them, with the rows of the transaction that wraps it.
+
+Before PostgreSQL 15, or while another process is connected, large tables slow down every request.
+"""
 
 from __future__ import annotations
 

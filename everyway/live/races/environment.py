@@ -1,4 +1,12 @@
-"""Leads a project to the private servers before it is imported, wherever its settings point."""
+"""Leads a project to the private servers before it is imported, wherever its settings point.
+
+``DATABASE_URL`` names the private server only
+
+- if the project has no value (``project.py``);
+- if its value names SQLite, and there is a setup command or ``everyway_live`` lists ``postgres``;
+- in tests that use ``live``, unless the variable already names PostgreSQL;
+- in static and Go programs, whose connections cannot be redirected.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Reads from a project's files, before it is imported, how it configures its database."""
+"""Reads from a project's files, before it is imported, how it configures its database.
+
+The project has a value for ``DATABASE_URL`` if the environment, a file that it loads, or a default in its code has one.
+If a module other than a test can do without the variable, any database URL in that module counts as its default.
+Scripts that nothing imports do not count.
+"""
 
 from __future__ import annotations
 

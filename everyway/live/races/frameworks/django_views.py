@@ -2,6 +2,9 @@
 
 No code of Django lies between the test and such a view. So from the moment at which a request exists, a profiler waits
 for a call that receives it. If that call returns a response, it was a view.
+
+The test must make a new request for the call, and the view must not be a function in a file of tests. A view counts as
+not raced if it raises, runs under another profiler, or does not receive the request, as ``form_valid`` does not.
 """
 
 from __future__ import annotations

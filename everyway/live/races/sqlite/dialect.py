@@ -1,4 +1,9 @@
-"""Imitates on PostgreSQL what tests on SQLite most often rely on: its ids, and its pragmas."""
+"""Imitates on PostgreSQL what tests on SQLite most often rely on: its ids, and its pragmas.
+
+Ids continue from the largest in the table, so they start at 1 again after a rollback. With SQLAlchemy, foreign keys are
+checked on all engines if a module of the project has ``PRAGMA foreign_keys = ON``, and otherwise only after a
+connection has sent that pragma. Other pragmas are ignored. In Django, ``max_length`` is not enforced.
+"""
 
 from __future__ import annotations
 
