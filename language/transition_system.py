@@ -180,7 +180,20 @@ def check_hashable(state: Any) -> None:
 
 
 def bounded_lookahead(system: object, max_states: float = LOOKAHEAD_STATES) -> AbstractContextManager[None]:
-    """Return a context in which a look-ahead beyond about ``max_states`` states raises ``LookaheadLimitError``."""
+    """Return a context in which a look-ahead beyond about ``max_states`` states raises ``LookaheadLimitError``.
+
+    Whether a late timeout may fire can depend on a search of the states that follow. In an infinite model that search
+    has no natural end, so each caller of ``System.steps`` limits it:
+
+    - The table engine counts these states against the limits of its check. If one question is too large, the timer
+      does not fire.
+    - The reference explorer allows twice its limit on states, and then stops.
+    - A replay has no limit for the timeouts that its run takes, and does not ask about the others.
+    - The audit allows the work of its sample, and then does not compare the state.
+    - Confirming, shrinking, explaining and drawing use this default. They then keep the run, or omit the picture.
+    - Descriptions, hints and the probe for growth use ``short_lookahead``.
+    - Following a run beyond the boundary has a limit on work, and then leaves the promise undecided.
+    """
     if not isinstance(system, System) or not system.has_late_timeouts:
         return nullcontext()
     return system.bottom_components.limited_to(

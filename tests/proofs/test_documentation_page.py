@@ -20,14 +20,9 @@ EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)
 
 
 @pytest.mark.slow
-def test_the_first_example_runs():
-    exec(EXAMPLES[0], {})
-
-
-@pytest.mark.slow
 def test_the_example_of_a_test_passes():
     names: dict[str, object] = {}
-    exec(EXAMPLES[1], names)
+    exec(EXAMPLES[0], names)
     names["test_paxos_agrees_for_any_number_of_acceptors"]()
 
 
@@ -35,7 +30,7 @@ def test_the_example_of_a_test_passes():
 def vote():
     module = types.ModuleType("vote")
     sys.modules["vote"] = module
-    exec(EXAMPLES[2].replace("class Voter", "__name__ = 'vote'\n\n\nclass Voter", 1), vars(module))
+    exec(EXAMPLES[1].replace("class Voter", "__name__ = 'vote'\n\n\nclass Voter", 1), vars(module))
     yield module
     del sys.modules["vote"]
 
