@@ -30,8 +30,8 @@ from everyway.docs.library_page import library_page
 from everyway.docs.listings import stages
 from everyway.docs.options_page import options_page
 from everyway.docs.tables import table
-from everyway.models.catalogue import PLACES, SUMMARIES
 from everyway.reports.wording import summaries
+from everyway.support.catalogue import PLACES, SUMMARIES
 
 HERE = Path(__file__).resolve().parent
 

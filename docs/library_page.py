@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from everyway.language import Model
-from everyway.models.catalogue import GROUPS, PLACES, model
 from everyway.reports.wording import first_sentence
+from everyway.support.catalogue import GROUPS, PLACES, model
 from everyway.support.spelling import spell_variant
 
 from .tables import table

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from everyway import check
 from everyway.language import Model
-from everyway.models.catalogue import PLACES, model
+from everyway.support.catalogue import PLACES, model
 
 FILE = Path(__file__).resolve().parent / "reference/state-counts.csv"
 MAX_STATES = 2_000_000

@@ -18,7 +18,7 @@ _SUPPORT = {"support", "inspection"}
 _BASE = {*_SUPPORT, "language", "invariants"}
 _ENGINE = {*_BASE, "explorer", "executors", "automatic", "counterexamples"}
 _API = {*_ENGINE, "api", "deprecated"}
-_REPORTS = {*_API, "reports", "models"}
+_REPORTS = {*_API, "reports"}
 _PROOFS_FRONT = ("proofs.api", "proofs.cli", "proofs.commands", "proofs.reports", "proofs.testing")
 MAY_IMPORT = {
     "support": set(),
@@ -26,7 +26,7 @@ MAY_IMPORT = {
     "postgres": {"support"},
     "language": _SUPPORT,
     "invariants": {*_SUPPORT, "language"},
-    "explorer": {*_BASE, "models"},
+    "explorer": _BASE,
     "executors": {*_BASE, "explorer"},
     "automatic": {*_BASE, "explorer", "executors"},
     "counterexamples": _BASE,
@@ -58,7 +58,7 @@ MAY_IMPORT = {
     "": _API,
     "cli": {*_REPORTS, ""},
     "__main__": {"cli"},
-    "docs": {*_REPORTS, "claims", "proofs", "proofs.language", "", "cli"},
+    "docs": {*_REPORTS, "models", "claims", "proofs", "proofs.language", "", "cli"},
 }
 """For each layer below ``everyway``, the other layers that it may import. "" is ``everyway/__init__.py``."""
 
@@ -239,10 +239,10 @@ def test_the_core_imports_no_part() -> None:
     assert [(module, target) for module in core for target in imports_of(module) if part_of(target)] == []
 
 
-def test_the_core_knows_the_library_only_by_its_catalogue() -> None:
+def test_the_core_imports_nothing_from_the_library() -> None:
     core = [module for module in FILES if not part_of(module) and layer_of(module) not in ("docs", "models")]
     models = {target for module in core for target in imports_of(module) if layer_of(target) == "models"}
-    assert models == {"everyway.models.catalogue"}
+    assert models == set()
 
 
 def test_a_check_from_the_command_line_or_a_test_loads_no_part() -> None:

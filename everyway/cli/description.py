@@ -21,8 +21,8 @@ from everyway.language.model import title_of
 from everyway.language.node import is_managed_field, survives
 from everyway.language.shared import action_names
 from everyway.language.variables import describe_initial
-from everyway.models.catalogue import GROUPS, SUMMARIES
 from everyway.reports.wording import docstring, first_sentence
+from everyway.support.catalogue import GROUPS, SUMMARIES
 from everyway.support.naming import enumerated, hyphenated, shown
 from everyway.support.printable import printable
 from everyway.support.spelling import spell_variant

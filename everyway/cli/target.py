@@ -6,7 +6,7 @@ from pathlib import Path
 
 from everyway.explorer.resolvers.library_copies import edited_namesakes
 from everyway.explorer.resolvers.targets import find_target, split_target, target_in, variant_of
-from everyway.models.catalogue import library_name
+from everyway.support.catalogue import library_name
 from everyway.support.spelling import is_python_file
 
 from .terminal import warn

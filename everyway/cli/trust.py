@@ -19,7 +19,7 @@ from everyway.explorer.resolvers.promises import SHIPPED, may_name_a_module, nam
 from everyway.explorer.resolvers.targets import split_target
 from everyway.language import UsageError
 from everyway.language.transition_system import TransitionSystem
-from everyway.models.catalogue import library_name
+from everyway.support.catalogue import library_name
 from everyway.support.printable import printable
 from everyway.support.shell import command_line
 from everyway.support.spelling import is_python_file

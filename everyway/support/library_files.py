@@ -17,7 +17,7 @@ MIN_SHARED_FRACTION = 1 / 4
 MIN_DISTINCTIVE_CHARS = 20
 MAX_COPY_BYTES = 500_000
 _DEFINITION = re.compile(rb"\s*def (\w+)")
-_NOT_COPIED = ("__init__", "catalogue", "claims", "deprecated")
+_NOT_COPIED = ("__init__", "claims", "deprecated")
 """The modules that define no rule or promise."""
 
 
@@ -26,13 +26,13 @@ def library_files() -> Mapping[str, Path]:
     """Return the library's files by their module names, without importing them."""
     files = {}
     for package in PACKAGES:
-        for file in sorted(_folder_of(package).glob("*.py")):
+        for file in sorted(folder_of(package).glob("*.py")):
             if file.stem not in _NOT_COPIED:
                 files[f"{package}.{file.stem}"] = file.resolve()
     return files
 
 
-def _folder_of(package: str) -> Path:
+def folder_of(package: str) -> Path:
     """Return a package's folder. It is not below ``everyway/`` in a checkout without symbolic links, as on Windows."""
     root, top, *below = package.split(".")
     spec = find_spec(f"{root}.{top}")

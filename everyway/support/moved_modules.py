@@ -73,6 +73,7 @@ ALIASES = {
     f"everyway.invariants.{module}": f"everyway.invariants.machinery.{module}"
     for module in ("property", "refinement", "temporal")
 } | {
+    "everyway.models.catalogue": "everyway.support.catalogue",
     "everyway.models.claims": "everyway.claims",
     "everyway.counterexamples.render": "everyway.counterexamples.drawing.render",
     "everyway.counterexamples.replay": "everyway.counterexamples.replaying.replay",

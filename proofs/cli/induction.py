@@ -9,13 +9,13 @@ import typer
 from everyway.cli.progress import spinner
 from everyway.cli.terminal import console, print_json, results
 from everyway.counterexamples.drawing.theme import ThemeName
-from everyway.models.catalogue import model as find_model
 from everyway.proofs.bridge.refinement_check import RefinementResult
 from everyway.proofs.induction.prover import Outcome, Proof, prove
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.proof_json import as_json
 from everyway.proofs.solver import SolverLimits
 from everyway.reports.exit_codes import exit_code_of
+from everyway.support.catalogue import model as find_model
 
 from .explored_models import check_bridges, exit_code, print_bridge_results, values
 from .options import ProofOptions

@@ -23,7 +23,6 @@ from everyway.invariants.machinery.connection import describe_connection
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import FAULT_KINDS, Protocol, System, UsageError
 from everyway.language.model import title_of
-from everyway.models.catalogue import library_name
 from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, is_readable, prove_protocol
 from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.prover import TIMEOUT_FACTOR, Settings
@@ -38,6 +37,7 @@ from everyway.proofs.reports.protocol_proof import (
     unlisted_reason,
 )
 from everyway.reports.wording import MARKS
+from everyway.support.catalogue import library_name
 from everyway.support.naming import counted, enumerated
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable

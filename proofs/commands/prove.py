@@ -16,7 +16,6 @@ from everyway.cli.target import find_target, split_target, target_in
 from everyway.cli.terminal import console, print_json, say
 from everyway.inspection.loading import file_module, named_module
 from everyway.language import Model, UsageError, did_you_mean
-from everyway.models.catalogue import library_name
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.cli.induction import prove_by_induction
 from everyway.proofs.cli.interrupts import announcing_interrupt
@@ -24,6 +23,7 @@ from everyway.proofs.cli.invariant import find_lemmas
 from everyway.proofs.cli.options import ProofOptions
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.picture import validate_suffix
+from everyway.support.catalogue import library_name
 from everyway.support.spelling import is_python_file, match_case
 
 

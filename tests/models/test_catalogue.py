@@ -9,8 +9,8 @@ from typer.testing import CliRunner
 from everyway import Outcome, UsageError, check
 from everyway.cli.program import app
 from everyway.models import raft, raft_server
-from everyway.models.catalogue import PLACES, SUMMARIES, model
 from everyway.reports.wording import summaries
+from everyway.support.catalogue import PLACES, SUMMARIES, model
 
 
 def test_the_stored_summaries_are_up_to_date():

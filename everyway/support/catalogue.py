@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import importlib
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
-from everyway.support.errors import UsageError, did_you_mean
+from .errors import UsageError, did_you_mean
+from .library_files import MODELS, folder_of
 
 GROUPS: Mapping[str, Mapping[str, str]] = {
     "The classics": {
@@ -64,7 +64,7 @@ GROUPS: Mapping[str, Mapping[str, str]] = {
 PLACES: Mapping[str, str] = {name: place for group in GROUPS.values() for name, place in group.items()}
 """The module and class of each model. A module is imported only when its model is requested."""
 FULL_NAMES = {"two-phase-commit": "2pc", "three-phase-commit": "3pc", "local-message-table": "outbox"}
-SUMMARIES = Path(__file__).with_name("summaries.txt")
+SUMMARIES = folder_of(MODELS) / "summaries.txt"
 """The text of ``everyway list``, stored to avoid importing every model. ``docs/generate.py summaries`` writes it."""
 
 
