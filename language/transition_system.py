@@ -54,6 +54,11 @@ def model_of(system: TransitionSystem) -> Any:
     return system.protocol if isinstance(system, System) else system
 
 
+def is_library_model(system: TransitionSystem) -> bool:
+    """Return whether a model ships with everyway. That changes how results are presented, but never a search."""
+    return type(model_of(system)).__module__.startswith("everyway.")
+
+
 def initial_nodes(system: TransitionSystem) -> Mapping[NodeId, Node]:
     """Return the initial state of each node by name. Only a ``System`` has nodes."""
     return system.start if isinstance(system, System) else {}

@@ -10,7 +10,7 @@ from attrs import evolve
 from everyway.automatic.frontier.frontier import Break, Ending, Frontier
 from everyway.explorer import Check, Limits, Outcome, Verdict
 from everyway.explorer.control.interrupts import interruptible
-from everyway.explorer.growth.probe import MAX_SECONDS, is_library_model, probe_growth
+from everyway.explorer.growth.probe import MAX_SECONDS, probe_growth
 from everyway.language import ModelError, System
 from everyway.language.action import is_fault
 from everyway.language.boundary import parts_of
@@ -50,11 +50,10 @@ def bounded_around(
     if run.stall is not None and run.stall.found_within:
         # A bound around the whole run is wider. Its waits may be too many to follow, and the check would then pass.
         return check.with_added_bound(run.stall.found_within)
-    if not is_library_model(check.system):
-        # The bug may have ended the search before it saw what grows under these faults.
-        growth = probe_growth(check.with_added_bound(bound).system, max_seconds=max_seconds)
-        if growth is not None:
-            bound = growth.bound | bound
+    # The bug may have ended the search before it saw what grows under these faults.
+    growth = probe_growth(check.with_added_bound(bound).system, max_seconds=max_seconds)
+    if growth is not None:
+        bound = growth.bound | bound
     states = [visit.state for visit in run.path or ()]
     return check.with_added_bound(parts_of(check.system).widen(bound, states) | check.bound)
 

@@ -18,7 +18,6 @@ from contextlib import suppress
 from functools import cached_property
 
 from everyway.explorer.check import Check
-from everyway.explorer.growth.probe import is_library_model
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.message_reads import messages_read
 from everyway.language.boundary import boundary_of
@@ -46,8 +45,6 @@ def may_pile_up(check: Check) -> bool:
     """Return whether a check may be infinite, but finite with a cap on undeliverable messages."""
     system = check.system
     if not isinstance(system, System) or check.timing is not None or check.limits.max_depth is not None:
-        return False
-    if is_library_model(system):
         return False
     has_copies = system.networks != {Network.SET}
     return bool(system.faults.crashes) and has_copies and not system.faults.duplicates.is_unlimited

@@ -21,14 +21,13 @@ from typing import Any
 from attrs import evolve, frozen
 
 from everyway.explorer.control.deadline import try_until
-from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language.action import Action
 from everyway.language.boundary import bound_of, boundary_of, parts_of
 from everyway.language.semantics.bound import MESSAGES, Bound, Measure, size_of
 from everyway.language.semantics.configuration import UndeliverableCap
 from everyway.language.shared import Shared
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem, initial_nodes, model_of, with_bound
+from everyway.language.transition_system import TransitionSystem, initial_nodes, with_bound
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
 from everyway.support.shell import command_line
@@ -366,11 +365,6 @@ def _without_length(name: str) -> str:
     return name[len("len(") : -1] if name.startswith("len(") else name
 
 
-def is_library_model(system: TransitionSystem) -> bool:
-    """Return whether a system needs no probe, because the counters of the library's models are bounded."""
-    return owner_of_class(type(model_of(system))) is Owner.RUNTIME
-
-
 def with_room_for_jumps(growth: Growth, system: TransitionSystem) -> Growth:
     """Widen the bound that a growth suggests, so that it allows the longest jump and some increases besides."""
     jump = longest_jump(system, growth.parts) if growth.parts else 0
@@ -419,8 +413,7 @@ class GrowthWatch:
         if self._is_capped and isinstance(system, System):
             system = system.replace(undeliverable_cap=UndeliverableCap())
         self._probes += 1
-        if not is_library_model(system):
-            self.growth = probe_growth(system, seed=self._probes, patience=1 + self._probes)
+        self.growth = probe_growth(system, seed=self._probes, patience=1 + self._probes)
         return self.growth
 
 

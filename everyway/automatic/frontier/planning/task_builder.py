@@ -9,7 +9,7 @@ from everyway.automatic.frontier.checks.tasks import Task
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.growth.probe import KnownParts, is_library_model
+from everyway.explorer.growth.probe import HINT_RECORDS, KnownParts
 from everyway.explorer.portfolio.methods import Method
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError
@@ -25,7 +25,6 @@ class TaskBuilder:
     def __init__(self, state: PlanState, max_memory: int | None) -> None:
         self._state, self._evidence, self._space = state, state.evidence, state.space
         self._max_memory = max_memory
-        self._is_library_model = is_library_model(state.evidence.check.system)
         self.removes_dead_messages = self._uses_symmetry = True
         """Each is switched off when a check has found that it does not apply."""
         self._pure: set[Hashable] = set()
@@ -106,8 +105,12 @@ class TaskBuilder:
         bounding, config = self._evidence.bounding, request.config
         is_known = bounding.is_endless(config) and not request.bound
         is_explicit = request.method is Method.EXPLICIT and request.attempt is None
-        if is_known or self._is_library_model or not (is_explicit and bounding.may_probe(config)):
+        if is_known or not (is_explicit and bounding.may_probe(config)):
             return None
+        duplicates = self._space.level("duplicates", config)
+        added_duplicates = duplicates - self._space.level("duplicates", self._space.default)
+        if added_duplicates > HINT_RECORDS and not bounding.parts:
+            return None  # the copies would look like growth, and the searches with fewer have found none
         return bounding.known_parts(request.bound)
 
     def _needs_purity_test(self, request: Request) -> bool:

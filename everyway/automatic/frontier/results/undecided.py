@@ -8,7 +8,7 @@ from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
 from everyway.explorer.growth.parts import Growth
-from everyway.explorer.growth.probe import MAX_SECONDS, is_library_model, probe_growth, with_room_for_jumps
+from everyway.explorer.growth.probe import MAX_SECONDS, probe_growth, with_room_for_jumps
 from everyway.explorer.verdict import Verdict, weakest
 from everyway.invariants.machinery.property import PropertyKind
 
@@ -138,8 +138,6 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
     if evidence.is_timed or is_hurried:  # a random run ignores time bounds, and takes too long for each fault
         return in_search
     system = evidence.check_at(config).system
-    if is_library_model(system):
-        return None
     # After Ctrl-C the user expects a quick exit, and the search may have been stuck in a handler.
     max_seconds = HURRIED_PROBE_SECONDS if climb.ended_by in _HURRIED else MAX_SECONDS
     return probe_growth(system, max_seconds=max_seconds) or in_search
