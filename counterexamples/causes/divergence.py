@@ -11,7 +11,7 @@ from attrs import evolve
 from everyway.counterexamples.trace import Divergence, Setback, SetbackKind
 from everyway.counterexamples.values.expressions import format_in_full
 from everyway.counterexamples.values.parts import Location, values_of, with_value
-from everyway.counterexamples.wording.labels import is_built_in, library_original
+from everyway.counterexamples.wording.labels import library_original
 from everyway.counterexamples.wording.sentences import told
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action, is_fault, is_repair
@@ -53,7 +53,7 @@ def _with_class(system: TransitionSystem, kind: type) -> Any:
 
 
 def divergence_from_base(
-    system: TransitionSystem, prop: Property, run: Sequence[Transition]
+    system: TransitionSystem, prop: Property, run: Sequence[Transition], *, is_narrated: bool
 ) -> Divergence | None:
     """Return the step of a counterexample that the base protocol would not take; None if the model has no base.
 
@@ -67,9 +67,9 @@ def divergence_from_base(
     if original := library_original(kind):
         bases.append((original, LIBRARY_MODEL))
     if kind.variant:
-        bases.append((kind.textbook(), STANDARD_PROTOCOL if original or is_built_in(kind) else BASE_MODEL))
+        bases.append((kind.textbook(), STANDARD_PROTOCOL if original or is_narrated else BASE_MODEL))
     for base, lead in bases:
-        if found := _divergence_from(base, system, prop, run):
+        if found := _divergence_from(base, system, prop, run, by_label=is_narrated):
             return evolve(found, note=f"{lead}, {found.note}.") if found.note else found
     return None
 
@@ -121,13 +121,13 @@ def _describe_missing_step(system: TransitionSystem, run: Sequence[Transition], 
 
 
 def _divergence_from(
-    kind: type, system: TransitionSystem, prop: Property, run: Sequence[Transition]
+    kind: type, system: TransitionSystem, prop: Property, run: Sequence[Transition], *, by_label: bool
 ) -> Divergence | None:
     try:
         base = _with_class(system, kind)
         if isinstance(system, System) and _handler_names(system).isdisjoint(_handler_names(base)):
             return None  # it is another design, whose very first step differs
-        follower = _closest_follower(run, base, by_label=is_built_in(type(model_of(system))))
+        follower = _closest_follower(run, base, by_label=by_label)
         return _decisive_divergence(run, follower, Experiments(system, prop, run, None))
     except Exception:  # the base was not checked: it may be abstract, or reject these faults or parameters
         return None

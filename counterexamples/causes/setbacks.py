@@ -15,12 +15,11 @@ from everyway.counterexamples.conditions.calls import probing, runs_production_c
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import Kind, Setback, SetbackKind, Trace, TraceStep
 from everyway.counterexamples.values.parts import values_of
-from everyway.counterexamples.wording.labels import is_built_in
 from everyway.counterexamples.wording.missed_goal import Demand, MissedGoal
 from everyway.language.action import is_repair
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem, model_of
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import EverywayError
 from everyway.support.naming import counted
 
@@ -58,7 +57,7 @@ def find_setbacks(
     with suppress(*_UNKNOWN):
         setback = _undoing_step(whole, steps, goal) if goes_on else None
         # The library's steps show no guards, without which a refusal says little.
-        own_steps = () if is_built_in(type(model_of(system))) else steps
+        own_steps = () if trace.is_narrated else steps
         branching = _branching_steps(system, whole, own_steps) if own_steps else []
         setback = setback or _refusal(whole, own_steps, branching)
         if setback is None and found:
@@ -154,11 +153,7 @@ def _refusal(trace: Trace, steps: Sequence[TraceStep], branching: Sequence[Trace
 
 def _dead_end(system: TransitionSystem, trace: Trace, after: int) -> Setback | None:
     """In a run that stops, return the last step after a given one in which a guard leaves a node silent for good."""
-    if (
-        trace.loop != len(trace.steps)
-        or not isinstance(system, System)
-        or is_built_in(type(model_of(system)))
-    ):
+    if trace.loop != len(trace.steps) or not isinstance(system, System) or trace.is_narrated:
         return None
     last_steps = {step.node: step for step in trace.steps[after:] if step.node and not step.is_ignored}
     with suppress(*_UNKNOWN):

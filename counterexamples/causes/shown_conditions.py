@@ -34,14 +34,14 @@ from everyway.counterexamples.conditions.idle import lines_of_handler
 from everyway.counterexamples.conditions.recorders import Effect, Evaluation
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import SetbackKind, StepCondition, Trace, TraceStep, Waiting
-from everyway.counterexamples.wording.labels import is_built_in, message_label
+from everyway.counterexamples.wording.labels import message_label
 from everyway.counterexamples.wording.sentences import told
 from everyway.inspection.source import field_declarations
 from everyway.language.action import Kind
 from everyway.language.message import Envelope
 from everyway.language.node import survives
 from everyway.language.step import Step
-from everyway.language.transition_system import TransitionSystem, has_parts, model_of
+from everyway.language.transition_system import TransitionSystem, has_parts
 from everyway.support.library_files import edited_lines
 
 MAX_CONDITIONS = 2
@@ -63,8 +63,7 @@ def with_conditions(system: TransitionSystem, trace: Trace, elsewhere: Sequence[
     """
     whole = continued(trace)
     length = len(trace.steps)
-    is_library = is_built_in(type(model_of(system)))
-    needs_sample = trace.is_violation and has_parts(system) and not (elsewhere or is_library)
+    needs_sample = trace.is_violation and has_parts(system) and not (elsewhere or trace.is_narrated)
     sample = []
     if needs_sample:
         from everyway.counterexamples.runs.sample_runs import short_runs
@@ -77,8 +76,8 @@ def with_conditions(system: TransitionSystem, trace: Trace, elsewhere: Sequence[
         selection = _Selection(whole, calls, known)
         is_stuck = trace.is_violation and trace.is_stuck
         refusals = list(_refusals(whole, prober)) if is_stuck else []
-        obstacles = selection.obstacles(prober) if is_stuck and not is_library else []
-    if is_library:
+        obstacles = selection.obstacles(prober) if is_stuck and not trace.is_narrated else []
+    if trace.is_narrated:
         # Its steps are described in prose, which cannot show that a comparison was a tie.
         selection.add(one for one in refusals if one.evaluation.is_borderline)
     elif trace.missing_step or any(setback.kind is SetbackKind.EDIT for setback in trace.setbacks):
@@ -104,7 +103,7 @@ def with_conditions(system: TransitionSystem, trace: Trace, elsewhere: Sequence[
         for text, found in shown.items()
         if isinstance(text, str)
     ]
-    dropped_none = _note_on_dropped_none(calls) if trace.is_violation and not is_library else ()
+    dropped_none = _note_on_dropped_none(calls) if trace.is_violation and not trace.is_narrated else ()
     return evolve(
         trace,
         evidence=(*trace.evidence, *dropped_none),

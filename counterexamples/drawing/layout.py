@@ -22,7 +22,7 @@ from everyway.counterexamples.runs.folding import folds
 from everyway.counterexamples.runs.stopped import Stopped, dangling_messages, stopped_messages
 from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep, cite
 from everyway.counterexamples.values.parts import parts_of
-from everyway.counterexamples.wording.labels import describe_change, is_built_in
+from everyway.counterexamples.wording.labels import describe_change
 from everyway.counterexamples.wording.metrics import (
     MIN_WIDTH,
     clipped,
@@ -332,7 +332,7 @@ def lay_out_picture(trace: Trace) -> Layout:
 
 def _conditions(trace: Trace, step: TraceStep) -> tuple[str, ...]:
     """Return a step's deciding conditions and source lines. The library's steps explain themselves in words."""
-    if step.deciding and step.node is not None and is_built_in(type(trace.states[0][step.node])):
+    if step.deciding and trace.is_narrated:
         return ()
     texts = [condition.located for condition in step.deciding]
     if step.lines and not (step.is_ignored and step.deciding):

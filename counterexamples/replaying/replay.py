@@ -41,7 +41,7 @@ from everyway.counterexamples.runs.ordering import readable_orders
 from everyway.counterexamples.runs.recording import Recording, record
 from everyway.counterexamples.trace import Cause, Continuation, Setback, Trace
 from everyway.counterexamples.values.parts import distinguishing_parts
-from everyway.counterexamples.wording.labels import is_built_in, library_original, with_edits
+from everyway.counterexamples.wording.labels import library_original, with_edits
 from everyway.counterexamples.wording.missed_goal import missed_goal
 from everyway.counterexamples.wording.sentences import capitalized
 from everyway.invariants.machinery.fair_runs import closes_loop, deciding_atoms, lasso_satisfies, unfairness
@@ -59,7 +59,7 @@ from everyway.language.semantics.runs import (
 )
 from everyway.language.system import System
 from everyway.language.time.timing import Bounds, Timing
-from everyway.language.transition_system import TransitionSystem, model_of, short_lookahead
+from everyway.language.transition_system import TransitionSystem, is_library_model, model_of, short_lookahead
 from everyway.language.world import World, is_progress
 from everyway.support.errors import EverywayError
 from everyway.support.naming import shorten_reason
@@ -181,6 +181,7 @@ def _trace_of(
         violation = _confirm_violation(fresh, prop, run, loop)
     if timing is not None and times is not None and isinstance(fresh, System):
         _check_timing(fresh, timing, run, times)
+    is_narrated = is_library_model(fresh)
     later: Sequence[Any] = ()
     extended: Schedule = ()
     if prop.kind is PropertyKind.RECOVERABLE:
@@ -188,7 +189,7 @@ def _trace_of(
             raise ReplayError(f"'{prop.name}' can still be reached from {run[-1][1]}")
         violation, later = trap.violation, trap.later
         if timing is None:
-            extended, extended_loop = extend_run(fresh, run, repairs=prop.repairs)
+            extended, extended_loop = extend_run(fresh, run, repairs=prop.repairs, is_narrated=is_narrated)
             later = (*later, extended[-1][1])
     recording = _with_times(recording, times)
     states = [state for _, state in run]
@@ -220,6 +221,7 @@ def _trace_of(
         promise=promise(prop, len(recording.steps), is_violation, remark, loop),
         property=prop.name,
         description=prop.promise,
+        is_narrated=is_narrated,
         is_forbidden=prop.kind is PropertyKind.NEVER,
         variant=describe_variant(model_of(fresh))[0],
         lifelines=recording.lifelines,
@@ -259,7 +261,7 @@ def _trace_of(
         if not trace.is_stuck:
             from everyway.counterexamples.causes.divergence import divergence_from_base
 
-            divergence = divergence_from_base(fresh, prop, run)
+            divergence = divergence_from_base(fresh, prop, run, is_narrated=is_narrated)
         if divergence:
             # A timeout that spends no fault is ordinary behaviour, which the base protocol has too. In a copy so is
             # a race, which would divert the reader from her edit.
@@ -276,9 +278,7 @@ def _trace_of(
         if divergence:
             marked.add(divergence.step)
         trace = evolve(trace, root_causes=found, divergence=divergence, marked=tuple(sorted(marked)))
-        is_short = (trace.is_stuck or is_built_in(type(model_of(fresh)))) and len(
-            states
-        ) <= MAX_UNFOLDED_STEPS
+        is_short = (trace.is_stuck or is_narrated) and len(states) <= MAX_UNFOLDED_STEPS
         if trace.lifelines and not (is_short or shadow or timing):
             trace = evolve(trace, unrelated=unrelated_steps(trace, evidence.read, is_stuck=trace.is_stuck))
     if extended:
@@ -360,6 +360,7 @@ def _trace_of_miss(system: TransitionSystem, goal: Property, run: SampleRun, tim
         promise=f"{capitalized(goal.name)}: {goal.promise or 'some run should reach this goal.'}",
         property=goal.name,
         description=goal.promise,
+        is_narrated=is_library_model(system),
         variant=describe_variant(model_of(system))[0],
         lifelines=recording.lifelines,
         initial=recording.initial,

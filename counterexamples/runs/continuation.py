@@ -12,14 +12,14 @@ from typing import Any
 from attrs import evolve
 
 from everyway.counterexamples.trace import Continuation, Trace, TraceStep
-from everyway.counterexamples.wording.labels import is_built_in, with_edits, with_labels
+from everyway.counterexamples.wording.labels import with_edits, with_labels
 from everyway.language.action import Action, Kind, is_fault, is_repair
-from everyway.language.transition_system import SearchedSystem, TransitionSystem, model_of
+from everyway.language.transition_system import SearchedSystem, TransitionSystem
 from everyway.support.naming import enumerated
 
 from .recording import record
 
-MAX_STEPS, MAX_LIBRARY_STEPS = 40, 14
+MAX_STEPS, MAX_NARRATED_STEPS = 40, 14
 """A draft is followed further, because its mistake may show only where it stops."""
 
 _Step = tuple[Any, Any]
@@ -27,7 +27,7 @@ _Step = tuple[Any, Any]
 
 
 def extend_run(
-    system: TransitionSystem, schedule: Sequence[_Step], *, repairs: bool
+    system: TransitionSystem, schedule: Sequence[_Step], *, repairs: bool, is_narrated: bool
 ) -> tuple[list[_Step], int | None]:
     """Return a run with what can happen after it, and its ``Trace.loop``. ``repairs`` allows restarts and heals."""
     searched = SearchedSystem(system)
@@ -35,7 +35,7 @@ def extend_run(
     visited = {run[-1][1]: len(run) - 1}
     queue: list[Any] = []
     loop, last_pause = None, None
-    limit = MAX_LIBRARY_STEPS if is_built_in(type(model_of(system))) else MAX_STEPS
+    limit = MAX_NARRATED_STEPS if is_narrated else MAX_STEPS
     for count in range(limit + 1):
         state = run[-1][1]
         enabled = [

@@ -21,10 +21,8 @@ from everyway.api.shown_breaks import (
 )
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing
 from everyway.counterexamples.explaining.explanation import explain_variant
-from everyway.counterexamples.wording.labels import is_built_in
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import PropertyKind, claim_of
-from everyway.language.transition_system import model_of
 from everyway.reports.dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
@@ -190,7 +188,7 @@ def printing_frontier(
         "notice": _notices(frontier, drawn, is_verbose=options.verbose),
         "try": [
             *advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes]),
-            *advise_on_repairs(frontier),
+            *(() if frontier.check.is_of_library_model else advise_on_repairs(frontier)),
             *advise_on_switches(frontier),
             *(advise_on_waits(frontier) if options.verbose else ()),
             *deciding_commands(frontier, words),
@@ -336,9 +334,7 @@ def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
 
 def _is_instructive(found: Break) -> bool:
     """Return whether a run is news. Authors know the limits that they declare, but readers of the library do not."""
-    return found.is_mistake or (
-        is_built_in(type(model_of(found.check.system))) and not only_lacks_majority(found)
-    )
+    return found.is_mistake or (found.check.is_of_library_model and not only_lacks_majority(found))
 
 
 def _breaks_despite_repairs(frontier: Frontier, drawn: Sequence[Break]) -> list[Break]:

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 import attrs
 
 from everyway.api.shown_breaks import lasting_in
-from everyway.counterexamples.wording.labels import is_built_in
 from everyway.explorer import Verdict, Waits
 from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.fair_runs import deciding_atoms
@@ -24,7 +23,7 @@ from everyway.language.fairness import Strength
 from everyway.language.handler import handlers_of
 from everyway.language.recording import recorded
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
-from everyway.language.transition_system import TransitionSystem, fault_assumptions, model_of
+from everyway.language.transition_system import TransitionSystem, fault_assumptions
 from everyway.language.world import World
 from everyway.support.naming import enumerated
 
@@ -138,8 +137,8 @@ def _is_open(frontier: Frontier, standing: Standing, kind: str, faults: Faults) 
 
 
 def _excuses_restarts(system: System, standing: Standing) -> bool:
-    """Return whether a user's model counts on restarts, but still assumes no crashes for a promise that needs one."""
-    if not standing.relies_on_restarts or is_built_in(type(system.protocol)):
+    """Return whether a model counts on restarts, but still assumes no crashes for a promise that needs one."""
+    if not standing.relies_on_restarts:
         return False
     return any(
         found.combination.faults == {"crashes": 1, "restarts": 1} for found in standing.known_limits
@@ -151,8 +150,8 @@ def _excuses_restarts(system: System, standing: Standing) -> bool:
 
 
 def _hides_recovery(frontier: Frontier, standing: Standing) -> bool:
-    """Return whether a user's model may block after a crash, and no promise asks what happens after the restart."""
-    if standing.property.name not in _BLOCKING or is_built_in(type(model_of(frontier.check.system))):
+    """Return whether a model may block after a crash, and no promise asks what happens after the restart."""
+    if standing.property.name not in _BLOCKING:
         return False
     is_checked = any(other.property.name == atomic_commit.recovery.name for other in frontier.standings)
     return not is_checked and any("crashes" in found.combination.faults for found in standing.known_limits)

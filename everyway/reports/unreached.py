@@ -14,7 +14,7 @@ from everyway.explorer import Check, Limits, Outcome, Statistics
 from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.deadline import ending_early_at
 from everyway.language import EverywayError, Shared, System
-from everyway.language.transition_system import TransitionSystem, model_of
+from everyway.language.transition_system import TransitionSystem
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Frontier
@@ -74,8 +74,7 @@ def _with_single_faults(frontier: Frontier) -> Iterator[TransitionSystem]:
 
 
 def _is_users(check: Check) -> bool:
-    is_library = type(model_of(check.system)).__module__.startswith("everyway.")
-    return isinstance(check.system, (System, Shared)) and not is_library
+    return isinstance(check.system, (System, Shared)) and not check.is_of_library_model
 
 
 def _measure(check: Check, statistics: Statistics) -> tuple[SourceLine, ...]:

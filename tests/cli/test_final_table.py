@@ -83,7 +83,7 @@ def test_a_bug_without_faults_has_no_table(everyway):
 def test_a_known_limit_of_the_library_has_no_run_if_most_nodes_are_down(
     everyway, monkeypatch, promise, is_drawn, limit
 ):
-    monkeypatch.setattr("everyway.cli.frontier_summary.is_built_in", lambda _: True)
+    monkeypatch.setattr("everyway.explorer.check.Check.is_of_library_model", True)
     text = report(everyway, promise)
     assert (f"! {promise}: violated by" in text) == is_drawn
     assert " ".join(text.split()).endswith(f'{limit} "{promise}", as the model declares.')
