@@ -18,6 +18,7 @@ from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.node_steps import ordinary_steps
 from everyway.language.semantics.runs import (
     Transition,
+    is_local,
     needs_lookahead,
     route_of,
     similarity,
@@ -45,11 +46,20 @@ def _early_timeouts_like(system: System, state: World, wanted: Action) -> list[T
     return [step for step in steps if trigger_of(step[0]) == trigger_of(wanted)]
 
 
+def _timeouts_without_lookahead(system: System, state: World, wanted: Action) -> list[Transition]:
+    """Return the enabled timeouts with the trigger of an action, except those that fire in a cycle."""
+    if is_local(system, wanted):
+        return steps_like(system, state, wanted)
+    steps = system.steps_without_lookahead(state, has_faults=False)
+    return [step for step in steps if trigger_of(step[0]) == trigger_of(wanted)]
+
+
 class Replayer:
     """Replays steps in one system, and tests the runs against one property.
 
     ``original`` is the run whose steps are replayed, and ``origin`` its system. Unless that run has a timeout in a
-    livelock, only small livelocks are looked for. This can miss a smaller counterexample, but adds no step.
+    livelock, small livelocks are looked for, and only for a step that was edited or comes from another system. This can
+    miss a smaller counterexample, but adds no step.
     """
 
     def __init__(
@@ -118,7 +128,7 @@ class Replayer:
     def _most_similar(self, state: Any, wanted: Visit, envelope: Envelope | None) -> Visit | None:
         if not self.test.is_within_boundary(state):
             return None
-        steps = [Visit(*step) for step in self._steps_like(state, wanted.action)]
+        steps = [Visit(*step) for step in self._steps_like(state, wanted)]
         if isinstance(wanted.action, Action):
             # A delivery that is ignored now would only make the run longer.
             steps = [step for step in steps if step.action.handler == wanted.action.handler]
@@ -128,18 +138,20 @@ class Replayer:
             default=None,
         )
 
-    def _steps_like(self, state: Any, wanted: Any) -> list[Transition]:
-        system = self._system
+    def _steps_like(self, state: Any, visit: Visit) -> list[Transition]:
+        system, wanted = self._system, visit.action
         if not isinstance(system, System):
             return steps_like(system, state, wanted)
         if wanted.kind is Kind.TIMEOUT and wanted.is_false and not wanted.crashed:
             early = _early_timeouts_like(system, state, wanted)
             if early:  # no late timeout would be as similar, so the look-ahead is not needed
                 return early
+        is_unedited = visit.state is not None
+        if wanted.kind is Kind.TIMEOUT and is_unedited and self._max_lookahead < math.inf:
+            return _timeouts_without_lookahead(system, state, wanted)
         try:
             with system.bottom_components.limited_to(self._max_lookahead):
                 return steps_like(system, state, wanted)
         except LookaheadLimitError:
             self._max_lookahead = LATER_LOOKAHEAD_STATES
-            steps = system.steps_without_lookahead(state)
-            return [step for step in steps if trigger_of(step[0]) == trigger_of(wanted)]
+            return _timeouts_without_lookahead(system, state, wanted)

@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from itertools import combinations
+from itertools import combinations, groupby
 
 from attrs import evolve
 
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action, is_fault
-from everyway.language.semantics.runs import ignored_fields
+from everyway.language.semantics.runs import ignored_fields, trigger_of
 from everyway.language.transition_system import TransitionSystem
 
 from .replayer import Replayer
 
 MAX_PAIR_WORK = 5_000
 """Pairs of steps are deleted only until this many steps have been replayed."""
+MAX_REPETITIONS = 7
+"""Up to this many successive steps with the same trigger are deleted together."""
 MAX_FRUITLESS_STEPS = 100_000
 """Shrinking ends once the runs that were tested since the last success have this many steps in all. Deleting each step
 of a run takes quadratic time, and a run that has to count to a thousand loses none."""
@@ -74,6 +76,7 @@ def shrink_path(
     while (
         delete_chunks(1)
         or improve(_without_cycles(path))
+        or improve(_without_repetitions(path))
         or improve(_without_faults(path))
         or improve(_without_pairs(path, replayer))
     ):
@@ -86,6 +89,19 @@ def _without_cycles(path: Path) -> Iterator[_Edit]:
     for at, visit in enumerate(path):
         if last[visit.state] > at:
             yield at + 1, path[last[visit.state] + 1 :]
+
+
+def _without_repetitions(path: Path) -> Iterator[_Edit]:
+    """Yield the path without some successive steps that have the same trigger.
+
+    If the leader of a view is its number modulo three, a node must skip three views or none.
+    """
+    first = 1
+    for _, steps in groupby(path[1:], key=lambda visit: trigger_of(visit.action)):
+        count = len(list(steps))
+        for deleted in range(2, min(count, MAX_REPETITIONS) + 1):
+            yield first, path[first + deleted :]
+        first += count
 
 
 def _without_faults(path: Path) -> Iterator[_Edit]:

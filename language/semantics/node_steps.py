@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import islice
 
 from everyway.language.action import Action, Kind
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Occasion, handler_groups
-from everyway.language.message import NodeId
+from everyway.language.message import Envelope, NodeId
 from everyway.language.node import Node
 from everyway.language.world import World
 
@@ -85,16 +85,25 @@ def outcomes_of(system: Configuration, world: World, name: NodeId) -> Iterator[H
     if not world.is_up(name):
         return
     yield from outcomes_on(system, world, Occasion.CHOICE, state)
-    for mailbox in world.mailboxes:
-        for envelope in mailbox.deliverable():
-            if envelope.to == name and world.can_reach(envelope.sender, name):
-                yield from query(world, system.behaviour.on_delivery, state, envelope)
+    yield from deliveries_to(system, world, name)
     if system.timeouts is not Timeouts.NEVER:
         yield from outcomes_on(system, world, Occasion.TIMEOUT, state)
     for other in system.roster.names:
         if other != name and (not world.is_up(other) or system.may_strike("suspicions", other)):
             suspect = partial(system.behaviour.on_suspicion, is_false=world.is_up(other))
             yield from query(world, suspect, state, other)
+
+
+def deliveries_to(
+    system: Configuration, world: World, name: NodeId, is_wanted: Callable[[Envelope], bool] = lambda _: True
+) -> Iterator[HandlerOutcome]:
+    """Yield the outcomes of the messages that one node can receive now, or of some of them."""
+    if not world.is_up(name):
+        return
+    for mailbox in world.mailboxes:
+        for envelope in mailbox.deliverable():
+            if envelope.to == name and is_wanted(envelope) and world.can_reach(envelope.sender, name):
+                yield from query(world, system.behaviour.on_delivery, world[name], envelope)
 
 
 def outcomes_on(

@@ -16,7 +16,10 @@ from everyway.language.message import Envelope
 from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, short_lookahead
+from everyway.language.world import World
 
+from .handler_outcome import HandlerOutcome
+from .node_steps import deliveries_to
 from .shapes import GrowingFields
 from .timeout_steps import running_timeouts
 
@@ -168,11 +171,20 @@ def steps_like(
         # Computing the successors of all other steps would take most of the time.
         return [
             step
-            for outcome in system.outcomes_of(state, wanted.node)
+            for outcome in _local_outcomes(system, state, wanted)
             if trigger_of(outcome.action) == trigger
             for step in system.taken(state, outcome)
         ]
     return [step for step in steps_for(system, state, wanted) if trigger_of(step[0]) == trigger]
+
+
+def _local_outcomes(system: System, state: World, wanted: Action) -> Iterator[HandlerOutcome]:
+    """Yield outcomes of the acting node that include all with the trigger of an action."""
+    assert wanted.node is not None
+    if wanted.envelope is None:
+        return system.outcomes_of(state, wanted.node)
+    route = route_of(wanted.envelope)
+    return deliveries_to(system, state, wanted.node, lambda envelope: route_of(envelope) == route)
 
 
 def similarity(action: Any, wanted: Any, envelope: Envelope | None = None) -> tuple[bool, ...]:

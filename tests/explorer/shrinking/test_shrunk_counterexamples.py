@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from everyway import Shared, System, action, eventually, simulate
+from everyway import Shared, System, action, eventually, never, simulate
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.knowledge.shrunk_violations import add_sample
@@ -125,3 +125,23 @@ def test_a_long_lasso_that_cannot_be_shrunk_takes_bounded_work(monkeypatch):
     path = (Visit(None, 0), *(Visit("count", count) for count in range(1, 1_001)))
     assert shrink_path(CountsThenStops(), goal, path) == path
     assert len(judged) < 10_000
+
+
+def test_a_node_that_must_skip_three_views_or_none_skips_none():
+    class Views(Shared):
+        def variables(self):
+            return {"view": 0, "leads": False}
+
+        @action
+        def skip(self, now):
+            now.view += 1
+
+        @action
+        def lead(self, now):
+            now.leads = now.view % 3 == 1
+
+    model, prop = Views(), never(lambda state: state.leads, name="nobody leads")
+    path = [Visit(None, next(model.initial()))]
+    for name in ["skip"] * 4 + ["lead"]:
+        path.append(next(Visit(*step) for step in model.steps(path[-1].state) if step[0].name == name))
+    assert [visit.action.name for visit in shrink_path(model, prop, tuple(path))[1:]] == ["skip", "lead"]
