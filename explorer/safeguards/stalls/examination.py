@@ -57,11 +57,11 @@ from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
 from .beyond import Beyond, Lockout
+from .fair_runs import fair_steps, long_fair_runs
 from .goal_waits import Followed, GoalWaits
 from .held_timers import SHOWN_STEPS, timer_that_never_fires
 from .long_partitions import LongPartitions
 from .loops import LoopSearch, RepeatedLoop
-from .persistence import fair_steps
 from .waiting_runs import WaitSemantics, is_heal, may_rely_on, visits_of
 
 ERROR_BEYOND = "some waits leave the bound, and the model raises an error beyond it"
@@ -219,7 +219,16 @@ class _Examination:
         if loop is not None and (loop.knows_timeouts or verdict.is_partial):
             return self._stalled_in(loop)
         self.known_stall = None
-        return self._delay_heals(partitioned, verdict)
+        return self._find_long_run(starts, verdict) or self._delay_heals(partitioned, verdict)
+
+    def _find_long_run(self, starts: Sequence[int], verdict: Verdict) -> Verdict | None:
+        for path, steps in long_fair_runs(self._semantics, self._runs_to(starts)):
+            # As for a loop, a full pass knows all late timeouts, and this run may have refused one.
+            if verdict.is_partial or not self._describe_waiting_timer(visits_of(steps[len(steps) // 2 :])):
+                why = f"no progress in {len(steps):,} steps of a fair run beyond the bound"
+                run = [(step.action, step.after) for step in steps]
+                return self._stalled_fairly(path, run, why, _steps_to_show(run))
+        return None
 
     def _is_conclusive(self, found: RepeatedLoop) -> bool:
         """Return whether a run has stopped, or has gone further than a search of the waits could refute."""

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import chain
-from typing import Any
 
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.time_limit import TimeLimit
@@ -18,18 +16,15 @@ from everyway.language.boundary import bound_of, own_boundary
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
+from .fair_runs import fair_steps
 from .loops import LoopSearch, repeat
-from .waiting_runs import EnabledStep, WaitingRun, WaitSemantics
+from .waiting_runs import EnabledStep, WaitSemantics
 
 MIN_INCREASES = 2_000
 MIN_WORK = 1.5
 """A run with cheap steps goes on for this much work, and so for more increases."""
 MAX_WORK_PER_INCREASE, INITIAL_WORK = 0.01, 0.3
 """A run is given up once it has taken more work than these allow."""
-MAX_DELAY_STEPS = 200
-"""A run without a loop must take each fair step, and lose a goal that must last, within this many steps."""
-RANDOM_SHARE = 0.2
-"""The share of its steps that are chosen at random, so that it also takes those that need never happen."""
 LOOP_WORK = 0.5
 
 
@@ -66,23 +61,6 @@ def persists(verdict: Verdict, system: TransitionSystem, time_limit: TimeLimit) 
         return False
 
     return bool(time_limit.try_call(has_long_continuation))
-
-
-def fair_steps(semantics: WaitSemantics, start: Any, *, avoids_goal: bool) -> Iterator[EnabledStep]:
-    """Yield a fair run without progress. Unless it ``avoids_goal``, it ends where a step could meet the goal."""
-    run = WaitingRun(semantics, start)
-    rng = semantics.runs.random
-    recent: deque[Any] = deque(maxlen=MAX_DELAY_STEPS)
-    while (options := run.options()) and run.longest_delay <= MAX_DELAY_STEPS:
-        if not avoids_goal and len(options) < len(run.enabled):
-            return
-        rng.shuffle(options)
-        step = options[0] if rng.random() < RANDOM_SHARE else run.most_delayed(options)
-        run.take(step)
-        recent.append(step.after)
-        if run.length % MAX_DELAY_STEPS == 0 and not semantics.is_violated_by(recent):
-            return
-        yield step
 
 
 def _repeat_last_steps(semantics: WaitSemantics, path: Path, count: int) -> Iterator[EnabledStep]:

@@ -1,5 +1,7 @@
 """A loop that closes when numbers are ignored is a stall only if it repeats fairly for thousands of steps."""
 
+import math
+
 import pytest
 from attrs import frozen
 
@@ -21,7 +23,7 @@ from everyway import (
 from everyway.explorer import Waits
 from everyway.explorer.control.time_limit import TimeLimit
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
-from everyway.explorer.safeguards.stalls import loops, persistence
+from everyway.explorer.safeguards.stalls import fair_runs, loops, persistence
 from everyway.explorer.safeguards.stalls.beyond import Beyond
 from everyway.explorer.verdict import TOO_MANY_WAITS
 
@@ -110,10 +112,28 @@ def test_a_livelock_behind_a_longer_finite_wait_is_shown(monkeypatch, without_lo
     if not follows_the_wait:
         with monkeypatch.context() as without_loops:
             without_loops.setattr(loops.LoopSearch, "find", lambda *_: None)
+            without_loops.setattr(fair_runs, "MAX_TRIES", 0)
             assert verdict_on(Phases(steps)).is_partial
     verdict = verdict_on(Phases(steps))
     assert verdict.why == "no progress in 1,000 repetitions of a fair loop"
     assert verdict.unconfirmed.verdict.path[-1].state[1] == "retrying"
+
+
+@pytest.mark.parametrize(("wait", "increase"), [(100, 1), (40, 8)])
+@pytest.mark.parametrize("last_attempt", [1_000, math.inf])
+def test_a_livelock_whose_rounds_lengthen_is_shown_beside_a_longer_finite_wait(wait, increase, last_attempt):
+    def steps(n, phase):
+        if phase == "start":
+            return {"go": (n + 1, phase)} if n < 4 else {"wait": (n, "waiting"), "retry": (n, "retrying")}
+        if phase == "waiting":
+            return {"count": (n + 1, phase) if n < wait else DONE}
+        ticks = n // increase
+        if math.isqrt(ticks) ** 2 != ticks:
+            return {"tick": (n + increase, phase)}
+        return {"collide": ticks < last_attempt and (n + increase, phase), "succeed": DONE}
+
+    why = verdict_on(Phases(steps)).why
+    assert (why == "no progress in 2,000 steps of a fair run beyond the bound") is (last_attempt == math.inf)
 
 
 def test_a_loop_that_ends_after_a_thousand_rounds_is_no_stall(only_loops):
