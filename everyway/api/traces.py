@@ -13,7 +13,7 @@ from everyway.explorer import Check, Verdict
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind, claim_of
 from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary
 from everyway.language import System
-from everyway.language.semantics.bound import NO_BOUND
+from everyway.language.semantics.bound import NO_BOUND, NO_BOUNDARY
 from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.transition_system import has_parts, with_bound
 
@@ -47,7 +47,6 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     """Replay a run that has stalled. If no continuation reaches the goal, that is confirmed as for a trap."""
     from everyway.counterexamples.replaying.stalls import replayed_lockout, replayed_stall
     from everyway.explorer.liveness.pending import Obligation
-    from everyway.explorer.safeguards.stalls.beyond import NO_BOUNDARY
     from everyway.explorer.safeguards.stalls.held_timers import SHOWN_STEPS
 
     assert verdict.stall is not None

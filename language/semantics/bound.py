@@ -100,6 +100,8 @@ class Bound:
 
 
 NO_BOUND = Bound()
+NO_BOUNDARY = Bound(replaces_boundary=True)
+"""Lifts the model's own ``within_boundary`` too."""
 
 
 def _parse_limit(text: str) -> tuple[str, float]:

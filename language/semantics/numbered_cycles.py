@@ -17,6 +17,7 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.language.action import Action
 from everyway.language.faults import FAULT_KINDS
 from everyway.language.network import Network
 from everyway.language.world import Timer, World
@@ -50,6 +51,7 @@ STEPS_FOR_TIMEOUT = 5_000
 """The length of the run that confirms the cycle of one timeout, as in a counterexample."""
 STEPS_FOR_TRAFFIC, STEPS_FOR_CYCLE = 2_000, 100
 """To confirm all cycles, one with each set of labels gets a long run. The others, which are many, get a short one."""
+POSTPONING_STEPS = 100
 MAX_SIMILAR_WORLDS = 16
 """Number of further worlds that are examined for growth. A number may also stand for a phase."""
 MAX_CACHED_CYCLES = 256
@@ -221,6 +223,11 @@ class NumberedCycles:
         if world not in self._confirmed:
             self._confirmed[world] = all(_lasts(cycle, STEPS_FOR_TIMEOUT) for cycle in self._cycles(world))
         return self._confirmed[world]
+
+    def later_rounds(self, world: World) -> list[Action]:
+        """Return actions that postpone the timeouts of a world by many rounds of its cycle; none if unknown."""
+        cycles = [cycle for cycle in self._cycles(_relevant_part(world)) if not cycle.is_exact]
+        return cycles[-1].detour(POSTPONING_STEPS) if cycles else []
 
     def confirms_all(self) -> bool:
         """Return whether runs stay in all cycles in which ``timers`` has let a timeout fire."""

@@ -82,6 +82,15 @@ class ShapeCycle:
                 return False
         return False
 
+    def detour(self, steps: int) -> list[Action]:
+        """Return the actions of a run from ``start`` back to its shape, of at least so many steps, or none."""
+        shape, actions = self.graph.shape_of(self.start), []
+        for action, world in islice(self.graph.random_run(self.start), steps + MAX_STEPS_OUTSIDE):
+            actions.append(action)
+            if len(actions) >= steps and self.graph.shape_of(world) == shape:
+                return actions
+        return []
+
 
 class ShapeGraph:
     """A graph of worlds, in which cycles of shapes are searched.

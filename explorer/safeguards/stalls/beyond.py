@@ -16,12 +16,11 @@ from everyway.explorer.liveness.pending import Obligation
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
 from everyway.language.action import is_fault, is_repair
 from everyway.language.boundary import bound_of, boundary_of
-from everyway.language.semantics.bound import Bound
+from everyway.language.semantics.bound import NO_BOUNDARY, Bound
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.runs import Transition
 from everyway.language.transition_system import TransitionSystem, has_parts, with_bound
 
-NO_BOUNDARY = Bound(replaces_boundary=True)
 SHORT_RUNS, SHORT_RUN = 3, 40
 """The number and the length of the first random runs towards a goal."""
 EVEN_RUNS, EVEN_RUN = 2, 150

@@ -3,8 +3,10 @@
 ``decide.py`` repeats a search with the timeouts of numbered cycles (``language/semantics/numbered_cycles.py``). A
 verdict of that search counts only if
 
-- its promise reads no ignored field, as it could tell apart the rounds that the cycle treats as one; and
-- long runs stay in the cycles: in those of its run if it has one, and otherwise in all.
+- its promise reads no ignored field, as it could tell apart the rounds that the cycle treats as one;
+- long runs stay in the cycles: in those of its run if it has one, and otherwise in all; and
+- its violation of safety does not vanish if the timeout fires many rounds later. The promise may see an ignored field
+  through an observer, or through a copy that the timeout makes.
 
 Any other promise keeps the verdict of the first search, which names the starved timer.
 """
@@ -12,21 +14,26 @@ Any other promise keeps the verdict of the first search, which names the starved
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from functools import cache
-from itertools import pairwise
 from typing import cast
 
 from everyway.explorer.engine import Explored
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.shrinking.violations import SAFETY, explain_violation
+from everyway.explorer.verdict import Outcome, Path, Verdict, Visit, as_path
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.message_reads import record_reads
 from everyway.invariants.machinery.property import Property
 from everyway.invariants.machinery.state_constraint import without_boundary
 from everyway.language.finding import Finding
 from everyway.language.handler import message_types
+from everyway.language.semantics.bound import NO_BOUNDARY
+from everyway.language.semantics.runs import follow, likely_steps, trigger_of
 from everyway.language.semantics.shapes import GrowingFields
 from everyway.language.system import System
+from everyway.language.transition_system import with_bound
 from everyway.language.world import World
+from everyway.support.errors import ModelError
 
 NUMBERED_TRAFFIC = Finding(
     "timeout-despite-traffic",
@@ -89,10 +96,33 @@ def confirmed_verdicts(system: System, search: Explored, verdicts: Iterable[Verd
             return False
         if run is None:
             return confirms_all()
-        return all(
-            rule.confirms(cast(World, before.state))
-            for before, visit in pairwise(run)
-            if visit.action.ignored_fields
-        )
+        before_timeouts = [at for at, visit in enumerate(run[1:]) if visit.action.ignored_fields]
+        if not all(rule.confirms(worlds[at]) for at in before_timeouts):
+            return False
+        return not any(_needs_this_round(system, verdict.property, run, at) for at in before_timeouts)
 
     return list(filter(is_confirmed, verdicts))
+
+
+def _needs_this_round(system: System, prop: Property, run: Path, position: int) -> bool:
+    """Return whether a run keeps a safety promise if its steps from some position on are taken many rounds later."""
+    assert system.numbered_cycles is not None
+    if prop.kind not in SAFETY:
+        return False
+    unbounded = with_bound(system, NO_BOUNDARY)
+    state = cast(World, run[position].state)
+    rounds = system.numbered_cycles.later_rounds(state)
+    with suppress(ModelError):  # the model need not work beyond its boundary
+        later = list(as_path(follow(unbounded, state, rounds)))
+        if not rounds or len(later) <= len(rounds):
+            return False
+        for visit in run[position + 1 :]:
+            steps = likely_steps(unbounded, later[-1].state)
+            alike = [step for step in steps if trigger_of(step[0]) == trigger_of(visit.action)]
+            if len(alike) != 1:
+                return False  # the later run is not known to be the same but for its numbers
+            later.append(Visit(*alike[0]))
+            if explain_violation(prop, later) is not None:
+                return False
+        return True
+    return False

@@ -10,6 +10,7 @@ from everyway import (
     Envelope,
     Message,
     Node,
+    Observer,
     Outcome,
     Protocol,
     assume,
@@ -148,6 +149,44 @@ def test_a_promise_that_reads_the_ignored_field_stays_undecided():
     report = check(Watched(), [WARM, NEVER_FIRES], bound=BOUND)
     assert outcomes(report) == [Outcome.UNKNOWN, Outcome.VIOLATED]
     assert report["cold"].waits is Waits.STARVED
+
+
+@frozen
+class Flusher(Ticker):
+    flushed: int | None = durable(None)
+
+    @timeout
+    def flush(self):
+        if self.flushed is None:
+            return self.become(flushed=self.n)
+
+
+@frozen
+class Ticks(Observer):
+    has_ticked: bool = False
+
+    def observe(self, event):
+        return Ticks(self.has_ticked or event.action.handler == "tick")
+
+
+class Observed(Watched):
+    def observers(self):
+        return {"ticks": Ticks()}
+
+
+def test_a_promise_that_sees_the_ignored_field_through_a_copy_stays_undecided():
+    empty = never(lambda world: world["ticker"].flushed == 0, name="empty")
+    full = never(lambda world: (world["ticker"].flushed or 0) > 0, name="full")
+    report = check(Watched(Flusher()), [empty, full], bound=BOUND)
+    assert outcomes(report) == [Outcome.UNKNOWN, Outcome.VIOLATED]
+
+
+def test_a_promise_that_sees_the_rounds_through_an_observer_stays_undecided():
+    cold = never(lambda world: world["watch"].fired and not world.observer("ticks").has_ticked, name="cold")
+    assert outcomes(check(Observed(), [cold, NEVER_FIRES], bound=BOUND)) == [
+        Outcome.UNKNOWN,
+        Outcome.VIOLATED,
+    ]
 
 
 def test_a_long_job_within_the_bound_ends_before_the_timeout():
