@@ -21,8 +21,8 @@ from .check import run_briefly
 
 RECHECK_WORK = 1.5
 """The limit of each search that tries a check before it is printed, in units of about a second."""
-DEEP_STEPS, DEEP_FAULTS = 20, 3
-"""In a model that needs a bound, such a run is not tried. For Raft, the tries fail and take as long as the search."""
+DEEP_FAULTS = 3
+"""If a model needs a bound, a run with this many faults is not tried. That takes long, and rarely succeeds."""
 HURRIED_PROBE_SECONDS = 1.0
 """After Ctrl-C or the end of ``--within``, the user expects a quick exit. A stuck handler gets no more either."""
 
@@ -69,7 +69,8 @@ def finding_again(frontier: Frontier, found: Break, deadline: float) -> Check | 
     if verdict.is_shortest or verdict.path is None or verdict.outcome is Outcome.UNKNOWN:
         return check
     faults = sum(is_fault(visit.action) for visit in verdict.path[1:])
-    if check.bound and len(verdict.path) > DEEP_STEPS and faults >= DEEP_FAULTS:
+    is_endless = bool(check.bound or frontier.check.bound)
+    if is_endless and faults >= DEEP_FAULTS:
         return None
     began = time.monotonic()
     seconds = max(HURRIED_PROBE_SECONDS, 0.0 if _is_hurried(frontier) else deadline - began)
