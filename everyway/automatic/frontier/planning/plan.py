@@ -52,10 +52,10 @@ BEYOND = "bugs beyond the bound"
 STAGES: Sequence[Stage] = (
     Stage("single faults", samples.sample_single_faults),
     Stage("no narrowing", sizes.sample_lifted),
+    Stage("probes", deep_bugs.probe),
     Stage("safety", safety.decide_within_bound),
     Stage("cheap cells", table.try_cells),
     Stage("a larger bound", bounds.raise_early),
-    Stage("probes", deep_bugs.probe),
     Stage("all faults at once", safety.reduce_all_faults),
     Stage("pairs of faults", samples.sample_pairs, slices=3),
     Stage("two copies", samples.sample_two_copies),

@@ -23,11 +23,11 @@ LARGE_MODEL_WORK = 7.0
 
 
 def probe(state: PlanState) -> Batches:
-    """Give a large model two short attempts before its table, and one with a counter a search by rounds."""
-    if state.is_large and state.scale == 1:
-        yield from _attempts(state, PROBES, PROBE_WORK)
-    if state.evidence.bounding.has_counter:
+    """Before the table, search a model with a counter by rounds, and give any other large one two short attempts."""
+    if state.evidence.bounding.has_counter and rounds.applies_to(state.evidence):
         yield from rounds.sample_early(state)
+    elif state.is_large and state.scale == 1:
+        yield from _attempts(state, PROBES, PROBE_WORK)
 
 
 def search(state: PlanState) -> Batches:

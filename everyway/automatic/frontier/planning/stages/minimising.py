@@ -23,7 +23,7 @@ def simplifications(state: PlanState, config: Configuration, *, is_shrunk: bool)
     sampled = [other for other in (*simpler, config) if is_sampled(state, other) or not is_shrunk]
     requests = [*map(Request.sample, sampled), *explicit(cells, MIN_SLICE_WORK)]
     if state.evidence.breaks_beyond_bound(config):  # the fault may only have made the counter rise sooner
-        requests += [evolve(Request.sample(other), is_deep=True) for other in cells]
+        requests += [evolve(Request.sample(other), is_deep=True) for other in cells if other in sampled]
     return requests
 
 

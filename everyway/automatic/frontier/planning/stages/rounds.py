@@ -35,6 +35,14 @@ TRAP_FAULTS = SAFETY_FAULTS | {"crashes": 1, "restarts": 0}
 """With more nodes down, nearly every protocol is stuck."""
 
 
+def applies_to(evidence: Evidence) -> bool:
+    """Return whether a model has several nodes, and neither time bounds nor timers of production code."""
+    system = evidence.check.system
+    if not isinstance(system, System) or evidence.is_timed or system.clocked:
+        return False
+    return len(system.roster.names) > 1
+
+
 def sample_early(state: PlanState) -> Batches:
     """Run the first search, unless that has happened."""
     if not state.has_sampled_rounds:
@@ -81,9 +89,9 @@ def _sample(state: PlanState, config: Configuration, work: float, number: int) -
 
 def choose_targets(evidence: Evidence, config: Configuration) -> list[Bounds]:
     """Return the fault budgets to search at the parameters of a configuration, each with its undecided promises."""
-    system = evidence.check.system
-    if not isinstance(system, System) or evidence.is_timed or system.clocked or len(system.roster.names) < 2:
+    if not applies_to(evidence):
         return []
+    system = evidence.check.system
     names_by_levels: dict[Configuration, set[str]] = {}
     # Traps come first, because their search is shorter.
     for name, prop in sorted(evidence.properties.items(), key=lambda item: item[1].kind in SAFETY):

@@ -53,6 +53,8 @@ def try_cells(state: PlanState) -> Batches:
 def fill(state: PlanState) -> Batches:
     """Give each cell a first try with the reduced search and the explicit one."""
     evidence, space, limit = state.evidence, state.space, state.reduced_work()
+    if evidence.bounding.has_counter:  # it may rise only under two faults
+        yield from rounds.sample_early(state)
     yield from _finish_samples(state)
     yield from reduce_open_cells(state, evidence.bounding.rises)
     for cells in state.cells_by_size():
