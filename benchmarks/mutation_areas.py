@@ -35,7 +35,9 @@ AREAS = {
     "mistakes": Area(["explorer/mistakes/**/*.py"], ["tests/explorer/mistakes"]),
     "probabilities": Area(["explorer/mdp/**/*.py"], ["tests/explorer/mdp"]),
     "provenance": Area(["explorer/provenance/**/*.py"], ["tests/explorer/provenance", "tests/compat"]),
-    "safeguards": Area(["explorer/safeguards/**/*.py", "explorer/decide.py"], ["tests/explorer/safeguards"]),
+    "safeguards": Area(
+        ["explorer/safeguards/**/*.py", "explorer/decide/*.py"], ["tests/explorer/safeguards"]
+    ),
     "automatic": Area(["everyway/automatic/**/*.py"], ["tests/automatic"]),
     "inspection": Area(["everyway/inspection/**/*.py"], ["tests/inspection"]),
     "api": Area(["everyway/api/**/*.py"], ["tests/api"]),

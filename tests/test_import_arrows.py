@@ -208,7 +208,7 @@ def test_only_the_portfolio_chooses_an_engine_for_a_check() -> None:
 
 
 def test_only_decide_audits_a_search() -> None:
-    assert users_of({"audit"}, "everyway.explorer.safeguards.audit") == {"explorer.decide"}
+    assert users_of({"audit"}, "everyway.explorer.safeguards.audit") == {"explorer.decide.audited_search"}
 
 
 def test_no_verdict_comes_from_an_unaudited_search() -> None:

@@ -304,7 +304,7 @@ BOUNDS = [
     ),
 ]
 
-TOO_LARGE_TO_REPEAT = {"everyway.explorer.decide.MAX_NUMBERED_STATES": 0}
+TOO_LARGE_TO_REPEAT = {"everyway.explorer.decide.procedure.MAX_NUMBERED_STATES": 0}
 UNCAPPED_PINGS = ("is_capped = True", "is_capped = False")
 CYCLING_RETRIES = (
     ("min(self.attempt + 1, 2) if self.is_capped else self.attempt + 1", "(self.attempt + 1) % 40"),

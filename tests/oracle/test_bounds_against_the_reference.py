@@ -187,7 +187,8 @@ def stop_checks_at_random(monkeypatch, seed):
 def without_audits(monkeypatch):
     monkeypatch.setattr("everyway.automatic.frontier.climb.audit_final_claims", lambda *_: None)
     monkeypatch.setattr(
-        "everyway.explorer.decide.audit", lambda system, search, verdicts, *_, **__: Audit(tuple(verdicts))
+        "everyway.explorer.decide.audited_search.audit",
+        lambda system, search, verdicts, *_, **__: Audit(tuple(verdicts)),
     )
 
 

@@ -1,6 +1,6 @@
 """Guesses the growing fields that starve a timer, and tests the verdicts of a search that ignores them.
 
-``decide.py`` repeats a search with the timeouts of numbered cycles (``language/semantics/numbered_cycles.py``). A
+``decide/`` repeats a search with the timeouts of numbered cycles (``language/semantics/numbered_cycles.py``). A
 verdict of that search counts only if
 
 - its promise reads no ignored field, as it could tell apart the rounds that the cycle treats as one;

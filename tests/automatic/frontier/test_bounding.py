@@ -250,7 +250,7 @@ class Flusher(Node):
 @pytest.fixture
 def no_numbered_cycles(monkeypatch):
     """Keeps a timer waiting beside numbered traffic, as in a search that is too large to repeat."""
-    monkeypatch.setattr("everyway.explorer.decide.MAX_NUMBERED_STATES", 0)
+    monkeypatch.setattr("everyway.explorer.decide.procedure.MAX_NUMBERED_STATES", 0)
 
 
 class WithTimer(Orders):

@@ -90,7 +90,9 @@ def search(model, promise, max_work, **options):
 @pytest.mark.slow
 @pytest.mark.parametrize(("clock", "max_work"), [(Counter(), 100), (Flooder(), 0.5), (Relay(), 2)])
 def test_the_last_kind_of_fault_is_tried_under_any_budget(clock, max_work, monkeypatch):
-    monkeypatch.setattr("everyway.explorer.decide.MAX_NUMBERED_STATES", 0)  # only a fault fires the timer
+    monkeypatch.setattr(
+        "everyway.explorer.decide.procedure.MAX_NUMBERED_STATES", 0
+    )  # only a fault fires the timer
     found = search(draft(clock), KEPT, max_work)
     assert [(bug.combination.faults, trace_of(bug).property) for bug in found.mistakes] == [
         ({"premature": 1}, "kept")

@@ -344,7 +344,7 @@ def run_into(limit, row):
 
 @pytest.fixture(autouse=True)
 def small_margins(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.2)
+    monkeypatch.setattr("everyway.explorer.decide.weakening.REGION_WORK", 0.2)
     monkeypatch.setattr(time_limit, "GRACE_SECONDS", 0.02)
     monkeypatch.setattr(time_limit, "TICK_SECONDS", 0.01)
     monkeypatch.setattr(deadline, "POLL_SECONDS", 0.01)

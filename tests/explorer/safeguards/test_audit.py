@@ -221,7 +221,8 @@ def test_the_automatic_search_withdraws_its_claims_after_a_missed_state(no_crash
 def test_the_automatic_search_reports_a_missed_violation(monkeypatch, observers_make_progress, is_only_final):
     if is_only_final:
         monkeypatch.setattr(
-            "everyway.explorer.decide.audit", lambda system, search, verdicts, *_, **__: audit.Audit(verdicts)
+            "everyway.explorer.decide.audited_search.audit",
+            lambda system, search, verdicts, *_, **__: audit.Audit(verdicts),
         )
     frontier = climb(Waiting(), workers=1, max_work=0.2)
     assert (frontier.outcome, frontier.ended_by, len(faults_in(frontier))) == (Outcome.VIOLATED, "audit", 1)

@@ -190,7 +190,7 @@ def test_one_of_too_many_waits_can_show_a_stall_but_no_pass(monkeypatch, may_end
             return {length: (3, "a" * length) for length in range(1, 40)}
         return {"count": (n + 1, phase), "end": (may_end or len(phase) != 20) and DONE}
 
-    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.08)
+    monkeypatch.setattr("everyway.explorer.decide.weakening.REGION_WORK", 0.08)
     assert waits_of(Steps(steps)) is waits
 
 
@@ -224,7 +224,7 @@ def test_a_long_wait_that_ends_is_no_stall_although_other_waits_exhaust_the_work
             return {"count": (n + 1, phase) if n < last else DONE}
         return {"heal": (n, "healed"), "a": (n + 1, phase), "b": n > 8 and (n + 1, f"{phase} {n}")}
 
-    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.3)
+    monkeypatch.setattr("everyway.explorer.decide.weakening.REGION_WORK", 0.3)
     assert waits_of(Steps(steps)) is waits
 
 
@@ -262,7 +262,7 @@ class Retries(Protocol):
 
 
 def test_a_round_that_the_first_bound_has_cut_short_is_not_counted_twice(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.2)
+    monkeypatch.setattr("everyway.explorer.decide.weakening.REGION_WORK", 0.2)
     monkeypatch.setattr(
         "everyway.explorer.safeguards.stalls.examination._Examination._must_heal", lambda *_: False
     )

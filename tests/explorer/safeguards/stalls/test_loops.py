@@ -88,7 +88,7 @@ def without_lockouts(monkeypatch):
 
 @pytest.fixture
 def only_loops(monkeypatch, without_lockouts):
-    monkeypatch.setattr("everyway.explorer.decide.MAX_REGION_WORK", 0)
+    monkeypatch.setattr("everyway.explorer.decide.weakening.MAX_REGION_WORK", 0)
 
 
 def test_the_loop_is_the_round_and_begins_as_early_as_it_can():

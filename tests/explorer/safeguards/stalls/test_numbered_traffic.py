@@ -281,7 +281,7 @@ def test_a_field_that_grows_only_after_the_timeout_is_ignored_too():
 
 
 def test_a_second_search_that_is_too_large_leaves_the_timer_starved(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.decide.MAX_NUMBERED_STATES", 9)
+    monkeypatch.setattr("everyway.explorer.decide.procedure.MAX_NUMBERED_STATES", 9)
     report = check(Watched(), IN_ORDER, bound=BOUND)
     assert (report.statistics.states, report["overtakes"].waits) == (8, Waits.STARVED)
 

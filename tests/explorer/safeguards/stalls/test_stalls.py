@@ -281,7 +281,7 @@ class Lottery(Shared):
 
 
 def test_fair_runs_try_each_start_before_they_repeat_one(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0)
+    monkeypatch.setattr("everyway.explorer.decide.weakening.REGION_WORK", 0)
     assert decide(Lottery(), eventually(is_done)) == STALLED
 
 
@@ -323,7 +323,7 @@ FLUSHES = eventually(lambda world: world["writer"].has_flushed, name="flushes")
 
 @pytest.mark.slow
 def test_a_stall_names_the_late_timeout_that_never_fires(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.3)
+    monkeypatch.setattr("everyway.explorer.decide.weakening.REGION_WORK", 0.3)
     outcome, why = decide(Writing(), FLUSHES, "writer.n=2")
     assert outcome is Outcome.UNKNOWN
     assert why.endswith(", in which the late timeout flush of writer never fires")

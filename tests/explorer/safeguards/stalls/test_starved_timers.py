@@ -44,7 +44,7 @@ def narrow_regions(monkeypatch):
 @pytest.fixture(autouse=True)
 def no_numbered_cycles(monkeypatch):
     """These rules apply where the timeouts of ``test_numbered_traffic.py`` decide nothing, as in a large search."""
-    monkeypatch.setattr("everyway.explorer.decide.MAX_NUMBERED_STATES", 0)
+    monkeypatch.setattr("everyway.explorer.decide.procedure.MAX_NUMBERED_STATES", 0)
 
 
 class Beat(Message): ...

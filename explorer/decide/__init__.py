@@ -1,0 +1,16 @@
+"""Runs one search of a check with its purity test, audit and confirmation. ``conclusion/`` takes it from there.
+
+Start with ``procedure.py``. Each module imports only those before it:
+
+- ``decision.py``: the result.
+- ``audited_search.py``: one search and its audit.
+- ``weakening.py``: the safeguards after it.
+- ``numbered_search.py``: the second search, if numbered traffic starves a timer.
+- ``procedure.py``: their order.
+"""
+
+from .audited_search import AuditLevel
+from .decision import Decision
+from .procedure import decide
+
+__all__ = ["AuditLevel", "Decision", "decide"]

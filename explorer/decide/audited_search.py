@@ -1,0 +1,143 @@
+"""Runs an engine with the purity test and the audit, and again with a cap if messages pile up."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from enum import Enum, auto
+from typing import Any
+
+from attrs import evolve
+
+from everyway.explorer.check import Check
+from everyway.explorer.control.statistics import Statistics
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.engine import Allowance, Explored, Search_co, SearchEngine
+from everyway.explorer.engines.bounded_search import RESUMABLE_REASONS
+from everyway.explorer.growth.pile_up import PileUpError, PileUpWatch, may_pile_up
+from everyway.explorer.mistakes.purity import Purity
+from everyway.explorer.safeguards.audit import Audit, audit
+from everyway.explorer.safeguards.copies import confirm_error
+from everyway.explorer.safeguards.undeliverable import real_verdicts
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.language.semantics.configuration import UndeliverableCap
+from everyway.language.system import System
+from everyway.language.transition_system import recording_rules
+from everyway.support.errors import ModelError
+
+from .decision import Decision
+
+SMALL_AUDIT_WORK = 60
+"""The least work of a small audit, in the units of ``Sample``."""
+
+
+class AuditLevel(Enum):
+    """How much to audit. A small audit has a smaller sample, and tests handlers for purity, but not predicates."""
+
+    FULL = auto()
+    FULL_IF_COMPLETE = auto()
+    """Full if the model has code of the user's and the search is complete; otherwise small."""
+    FULL_IF_CONCLUSIVE = auto()
+    """The same, but also full if the search has found a violation."""
+    SMALL = auto()
+    NONE = auto()
+    """For mutants, whose verdicts are not reported as claims about the user's model."""
+
+
+def with_recorded_rules(
+    search: Callable[[Check, Allowance], Decision[Search_co]], check: Check, allowance: Allowance
+) -> Decision[Search_co]:
+    """Run a search, and add the rules that have left out real behaviour in it."""
+    with recording_rules(check.system) as rules:
+        try:
+            decision = search(check, allowance)
+        except ModelError as error:
+            confirm_error(check.system, error)
+            raise
+    return evolve(decision, applied_rules=frozenset(rules))
+
+
+def search_with_cap_if_needed(
+    search: Callable[[Check, Allowance], Decision[Search_co]], check: Check, allowance: Allowance
+) -> Decision[Search_co]:
+    """Search the plain system, or the capped one if messages pile up (``safeguards/undeliverable.py``)."""
+    if not may_pile_up(check):
+        return search(check, allowance)
+    began = time.monotonic() - allowance.spent_seconds
+    with suppress(PileUpError):
+        return search(check, evolve(allowance, pile_up_watch=PileUpWatch(check)))
+
+    def report_progress(statistics: Statistics, queued: int) -> None:
+        statistics.is_capped = True
+        if allowance.on_progress is not None:
+            allowance.on_progress(statistics, queued)
+
+    system, cap = check.system, UndeliverableCap()
+    assert isinstance(system, System)
+    with suppress(ModelError):  # if the cap is not its cause, the plain search raises it again
+        spent_seconds = time.monotonic() - began
+        decision = search(
+            evolve(check, system=system.replace(undeliverable_cap=cap)),
+            evolve(allowance, spent_seconds=spent_seconds, on_progress=report_progress),
+        )
+        capped = decision.search
+        capped.statistics.is_capped = True
+        capped.statistics.seconds += spent_seconds - allowance.spent_seconds
+        verdicts = real_verdicts(system, cap, capped, decision.verdicts)
+        if verdicts is None and capped.stopped_by in (StopReason.INTERRUPT, StopReason.MAX_SECONDS):
+            verdicts = [
+                Verdict(prop, Outcome.UNKNOWN, why=capped.limit_description) for prop in check.properties
+            ]
+        if verdicts is not None:
+            return decision.with_verdicts(verdicts)
+        del decision, capped  # the next search needs their memory
+    return search(check, evolve(allowance, spent_seconds=time.monotonic() - began))
+
+
+def search_and_audit(
+    check: Check,
+    allowance: Allowance,
+    *,
+    engine: SearchEngine[Search_co],
+    audit_level: AuditLevel,
+    starts: Iterable[Any] | None,
+    finds_growth: bool,
+) -> Decision[Search_co]:
+    """Run an engine, and compare its result with the reference semantics."""
+    # The purity test takes snapshots of the model's variables, so it begins before the model runs.
+    purity = None if audit_level is AuditLevel.NONE else Purity(check.system, check.properties)
+    search = engine.search(check, allowance)
+    verdicts = search.verdicts()
+    operations = search.operations
+    growth = None
+    if finds_growth and search.stopped_by in RESUMABLE_REASONS:
+        growth = search.time_limit.try_call(search.growth)
+    if purity is None:
+        return Decision(search, Audit(verdicts), operations, growth=growth)
+
+    is_full = _needs_full_audit(audit_level, purity, search, verdicts)
+    audited = audit(
+        check.system,
+        search,
+        verdicts,
+        purity,
+        max_depth=check.limits.max_depth,
+        timing=check.timing,
+        starts=starts,
+        min_work=None if is_full else SMALL_AUDIT_WORK,
+    )
+    return Decision(
+        search, audited, operations, purity.has_user_code, is_full and audited.is_finished, growth
+    )
+
+
+def _needs_full_audit(
+    level: AuditLevel, purity: Purity, search: Explored, verdicts: Iterable[Verdict]
+) -> bool:
+    if level is AuditLevel.FULL_IF_COMPLETE:
+        return purity.has_user_code and search.is_complete
+    if level is AuditLevel.FULL_IF_CONCLUSIVE:
+        has_violation = any(verdict.outcome is Outcome.VIOLATED for verdict in verdicts)
+        return purity.has_user_code and (search.is_complete or has_violation)
+    return level is AuditLevel.FULL

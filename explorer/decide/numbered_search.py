@@ -1,0 +1,110 @@
+"""Repeats a search with the timeouts of numbered cycles, and combines the verdicts of both searches."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable
+from functools import partial
+
+from attrs import evolve
+
+from everyway.explorer.engine import Allowance, Search_co
+from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
+from everyway.explorer.portfolio.routes import explicit_work
+from everyway.explorer.safeguards.stalls.held_timers import WaitingTimers, find_waiting_timers
+from everyway.explorer.safeguards.stalls.numbered_traffic import (
+    NUMBERED_TRAFFIC,
+    confirmed_verdicts,
+    may_lack_timeout,
+    promises_to_repeat,
+)
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.language.semantics.numbered_cycles import NumberedCycles
+from everyway.language.system import System
+from everyway.support.errors import ModelError
+
+from .decision import Decision
+from .weakening import (
+    apply_safeguards,
+    region_work_of,
+)
+
+MAX_NUMBERED_SEARCHES = 4
+
+
+def decide_with_numbered_cycles(
+    first: Decision[Search_co],
+    system: System,
+    rule: NumberedCycles,
+    search: Callable[[System], Decision[Search_co]],
+    allowance: Allowance,
+) -> Decision[Search_co] | None:
+    """Search with the timeouts of numbered cycles, and keep only the verdicts that count (``numbered_traffic.py``).
+
+    The result is None if the model raises an error, which may be due to a wrong guess.
+    """
+    promises = promises_to_repeat(system, first.search, first.verdicts, rule.growing)
+    work = 0.0
+    for searches in itertools.count(1):  # further fields may grow after the new timeouts
+        numbered = system.with_numbered_cycles(rule)
+        try:
+            decision = search(numbered)
+        except ModelError:
+            return None
+        fired_within = rule.fired
+        may_ignore = bool if searches < MAX_NUMBERED_SEARCHES else None
+        timers = find_waiting_timers(
+            numbered, decision.search, region_work_of(decision.search, allowance), may_ignore
+        )
+        if timers.wider_rule is None:
+            break
+        work += timers.work + explicit_work(decision.search)
+        rule = timers.wider_rule
+    verdicts = [verdict for verdict in decision.verdicts if verdict.property in promises]
+    # If a waiting timer fires only beyond the boundary, nothing that follows its timeout has been checked.
+    fired_beyond = rule.fired - fired_within
+    if not fired_within or any(timeout.timer in fired_beyond for timeout in decision.search.cut_waits):
+        verdicts = [verdict for verdict in verdicts if not may_lack_timeout(verdict)]
+    decision = decision.with_verdicts(verdicts)
+    decision = apply_safeguards(decision, numbered, allowance, timers)
+    expansions = rule.expansions
+    confirm_verdicts = partial(confirmed_verdicts, numbered, decision.search, decision.verdicts)
+    confirmed = decision.search.time_limit.try_call(confirm_verdicts) or ()
+    work += WORK_PER_EXPANSION * (rule.expansions - expansions)
+    return decision.with_verdicts(confirmed).with_more_work(work)
+
+
+def combine_searches(
+    first: Decision[Search_co],
+    second: Decision[Search_co] | None,
+    system: System,
+    allowance: Allowance,
+    *,
+    may_be_incomplete: bool,
+) -> Decision[Search_co]:
+    """Return the verdicts of the search with numbered cycles, and those of the first search on the other promises.
+
+    If the result ``may_be_incomplete``, a second search that has reached its limits leaves progress undecided. The
+    first search would show a stall that only the starved timer causes.
+    """
+    verdicts = {} if second is None else {verdict.property: verdict for verdict in second.verdicts}
+    has_pass = any(verdict.outcome is Outcome.HOLDS for verdict in verdicts.values())
+    if second is not None and may_be_incomplete and not second.search.is_complete:
+        for prop in (verdict.property for verdict in first.verdicts if verdict.rests_on_boundary):
+            verdicts.setdefault(prop, Verdict(prop, Outcome.UNKNOWN, why=second.search.limit_description))
+    rest = first.with_verdicts(verdict for verdict in first.verdicts if verdict.property not in verdicts)
+    timers = WaitingTimers({})
+    if any(map(may_lack_timeout, rest.verdicts)):
+        timers = find_waiting_timers(system, first.search, region_work_of(first.search, allowance))
+    rest = apply_safeguards(rest, system, allowance, timers)
+    if second is None:
+        return rest
+    is_second_reported = verdicts or second.audit.difference or second.search.time_limit.reason
+    reported, other = (second, rest) if is_second_reported and not rest.audit.difference else (rest, second)
+    if has_pass:
+        system.applied_rules.add(NUMBERED_TRAFFIC)
+        reported = evolve(reported, applied_rules=reported.applied_rules | {NUMBERED_TRAFFIC})
+    verdicts |= {verdict.property: verdict for verdict in rest.verdicts}
+    reported = reported.with_verdicts(verdicts[verdict.property] for verdict in first.verdicts)
+    # The caller counts only the search that is reported.
+    return reported.with_more_work(other.work_beyond + explicit_work(other.search))

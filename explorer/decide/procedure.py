@@ -1,0 +1,104 @@
+"""The order of the searches and safeguards of one check."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable
+from functools import partial
+from typing import Any
+
+from attrs import evolve
+
+from everyway.explorer.check import Check
+from everyway.explorer.control.memory import reduced_gc
+from everyway.explorer.engine import UNLIMITED, Allowance, Search_co, SearchEngine
+from everyway.explorer.growth.pile_up import may_pile_up
+from everyway.explorer.portfolio.routes import explicit_engine
+from everyway.explorer.safeguards.stalls.held_timers import find_waiting_timers
+from everyway.explorer.safeguards.stalls.numbered_traffic import (
+    promises_to_repeat,
+)
+from everyway.language.semantics.shapes import GrowingFields
+from everyway.language.system import System
+
+from .audited_search import (
+    AuditLevel,
+    search_and_audit,
+    search_with_cap_if_needed,
+    with_recorded_rules,
+)
+from .decision import Decision
+from .numbered_search import combine_searches, decide_with_numbered_cycles
+from .weakening import (
+    apply_safeguards,
+    follow_beyond_boundary,
+    region_work_of,
+)
+
+MAX_NUMBERED_STATES = 100_000
+"""The limit of a search with numbered cycles, which asks the reference semantics about each state."""
+
+
+@reduced_gc()
+def decide(
+    check: Check,
+    engine: SearchEngine[Search_co],
+    allowance: Allowance = UNLIMITED,
+    *,
+    audit_level: AuditLevel = AuditLevel.FULL,
+    starts: Iterable[Any] | None = None,
+    finds_growth: bool = False,
+    is_engine_metered: bool = False,
+) -> Decision[Search_co]:
+    """Search a check, and compare the result with the reference semantics.
+
+    A counterexample or a witness that needs a withheld copy leaves its promise undecided (``safeguards/copies/``).
+    If numbered traffic starves a late timer, the search is repeated with its timeouts (``stalls/numbered_traffic.py``).
+
+    Args:
+        check: the system, properties and search options.
+        engine: usually ``PORTFOLIO``, which chooses among the others.
+        allowance: the limit on work, and the progress callback.
+        audit_level: how much to audit.
+        starts: the initial states of the engine, if they differ from those of the system.
+        finds_growth: whether to look for ``Decision.growth``, before the audit uses the remaining time.
+        is_engine_metered: whether the engine counts the look-ahead of late timeouts against ``allowance.max_work``. It
+            then also runs the search with numbered cycles, which otherwise runs in this process and is not saved.
+
+    Raises ``ModelError`` if the model is impure, or breaks another rule of the language.
+    """
+    search = partial(
+        search_and_audit,
+        engine=engine,
+        audit_level=audit_level,
+        starts=list(starts) if starts is not None and may_pile_up(check) else starts,
+        finds_growth=finds_growth,
+    )
+    began = time.monotonic() - allowance.spent_seconds
+    first = with_recorded_rules(partial(search_with_cap_if_needed, search), check, allowance)
+    system = check.system
+    if not isinstance(system, System):
+        return follow_beyond_boundary(first, system, allowance)
+
+    def search_again(numbered: System) -> Decision[Search_co]:
+        # Neither reduction is known to preserve the sampled cycles.
+        again = evolve(check, system=numbered, symmetry=False, reduce=False)
+        rest = evolve(allowance, spent_seconds=time.monotonic() - began)
+        if is_engine_metered:
+            return with_recorded_rules(search, again, rest)
+        max_states = min(check.limits.max_states or MAX_NUMBERED_STATES, MAX_NUMBERED_STATES)
+        again = evolve(again, limits=evolve(check.limits, max_states=max_states), spill=None)
+        explicit: Any = explicit_engine(check)
+        return with_recorded_rules(partial(search, engine=explicit), again, rest)
+
+    def may_ignore(growing: GrowingFields) -> bool:
+        if first.audit.difference or first.search.statistics.states > MAX_NUMBERED_STATES:
+            return False
+        return bool(promises_to_repeat(system, first.search, first.verdicts, growing))
+
+    timers = find_waiting_timers(system, first.search, region_work_of(first.search, allowance), may_ignore)
+    if timers.wider_rule is None:
+        return apply_safeguards(first, system, allowance, timers)
+    first = first.with_more_work(timers.work)
+    second = decide_with_numbered_cycles(first, system, timers.wider_rule, search_again, allowance)
+    return combine_searches(first, second, system, allowance, may_be_incomplete=is_engine_metered)
