@@ -23,6 +23,7 @@ from everyway.automatic.frontier.checks.tasks import CheckTemplate, clear_cache
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.knowledge.extent import Extent
+from everyway.automatic.frontier.knowledge.implications import open_promises
 from everyway.automatic.frontier.results.standings import combination
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.language import EverywayError
@@ -39,7 +40,7 @@ def undecided(search: Climb) -> list[Configuration]:
         search.evidence.space.default,
         *(search.evidence.space.alone(axis, axis.usual + 1) for axis in axes),
     ]
-    return [one for one in configs if not extent.is_decided(one) and search.evidence.open_promises(one)]
+    return [one for one in configs if not extent.is_decided(one) and open_promises(search.evidence, one)]
 
 
 def search_until_covered(name: str) -> Climb:

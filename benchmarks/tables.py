@@ -12,6 +12,7 @@ import argparse
 import math
 import shlex
 import sys
+import warnings
 from pathlib import Path
 from typing import Any
 
@@ -28,10 +29,11 @@ TIMED = ("jraft",)
 
 def count_open_cells(search: Any) -> int:
     """Return under how many kinds of single faults some promise is undecided."""
-    if hasattr(search, "_climb"):  # up to release 0.8, a callback gets the evidence itself
-        search = search._climb.evidence
-    singles = [search.space.alone(axis, 1) for axis in search.axes if axis.is_fault]
-    return sum(bool(search.open_promises(config)) for config in singles)
+    with warnings.catch_warnings(
+        action="ignore", category=DeprecationWarning
+    ):  # all releases have these names
+        singles = [search.space.alone(axis, 1) for axis in search.axes if axis.is_fault]
+        return sum(bool(search.open_promises(config)) for config in singles)
 
 
 def measure(design: str, timeouts: str | None) -> None:

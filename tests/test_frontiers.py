@@ -5,7 +5,7 @@ import math
 import pytest
 
 from everyway import climb
-from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.frontier.results.progress import stop_after
 from everyway.models.catalogue import model
 
 pytestmark = pytest.mark.slow

@@ -20,6 +20,7 @@ from typer.testing import CliRunner
 
 from everyway import Outcome, check, climb, compare, durable, restart, volatile
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.automatic.frontier.knowledge.doubted import open_doubts
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.shrunk_violations import add_lowered_stall
 from everyway.automatic.frontier.results.standings import combination
@@ -258,7 +259,7 @@ def test_a_stall_under_any_number_of_faults_is_recorded_with_those_that_it_needs
     ).verdicts
     add_lowered_stall(evidence, unlimited, verdict, 7)
     assert [
-        combination(evidence, config).faults for config in evidence.open_doubts(verdict.property.name)
+        combination(evidence, config).faults for config in open_doubts(evidence, verdict.property.name)
     ] == [{"losses": 6}]
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from everyway import Faults, Outcome, Protocol, check, climb
-from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.frontier.results.progress import stop_after
 from everyway.models.catalogue import model
 
 SCRIPT = runpy.run_path(str(Path(__file__).parents[2] / "benchmarks" / "library.py"))

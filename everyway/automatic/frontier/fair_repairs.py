@@ -17,6 +17,8 @@ from everyway.language.semantics.lasting_faults import LastingFaults
 
 from .climb import Climb
 from .frontier import Ending
+from .knowledge.bugs import has_found_bug
+from .knowledge.doubted import open_doubts
 
 MIN_WORK, MAX_WORK = 3.0, 20.0
 """The second search gets the work that the first has done so far, within these limits."""
@@ -38,7 +40,7 @@ def search_with_repairs(
         if name not in first.with_repairs
         if any(
             LastingFaults.of(evidence.check.system, failure.loop_states)
-            for failure in (*violations.values(), *evidence.open_doubts(name).values())
+            for failure in (*violations.values(), *open_doubts(evidence, name).values())
         )
     }
     if not names:
@@ -60,7 +62,7 @@ def search_with_repairs(
     second.budget.share_moves(first.budget)
     second.evidence.bounding = evidence.bounding.for_another_search()
     # The waits of the other cells could take the whole budget. The first search follows them, unless a bug ends it.
-    if evidence.bounding.parts and not evidence.has_found_bug:
+    if evidence.bounding.parts and not has_found_bug(evidence):
         second.plan.state.keep_repairable_cells()
     second.run()
     first.with_repairs |= dict.fromkeys(names, second)

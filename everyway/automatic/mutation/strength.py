@@ -21,9 +21,10 @@ from attrs import evolve, field, frozen
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.checks.engine_checks import check_by_method
 from everyway.automatic.frontier.checks.tasks import CheckTemplate, clear_cache
-from everyway.automatic.frontier.climb import Climb, stop_after
+from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier
 from everyway.automatic.frontier.results.merging import frontier_of
+from everyway.automatic.frontier.results.progress import Progress, stop_after
 from everyway.automatic.frontier.space.axes import axes_of
 from everyway.executors.pool import Job, Workers
 from everyway.explorer.check import Check
@@ -344,7 +345,7 @@ def _short_search(
 
     def report(climb: Climb) -> None:
         on_progress()
-        stop(climb.evidence)
+        stop(Progress(climb))
 
     clear_cache()  # the cached tables belong to another mutant
     # Keep the parameters fixed: calling the model takes most of the time, and its results are cached by parameters.

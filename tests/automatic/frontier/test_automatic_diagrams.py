@@ -14,7 +14,7 @@ from everyway import Faults, Outcome, climb
 from everyway.automatic.frontier.checks import shared_tables
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.checks.engine_checks import check_by_method
-from everyway.automatic.frontier.knowledge import evidence
+from everyway.automatic.frontier.knowledge import implications
 from everyway.explorer import Check
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
@@ -51,7 +51,7 @@ def test_an_unsupported_or_unfinished_check_decides_nothing():
 @pytest.mark.usefixtures("without_reduced_search")
 def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monkeypatch, tmp_path):
     monkeypatch.setattr(shared_tables, "work_of", lambda *_: math.inf)
-    monkeypatch.setattr(evidence, "MANY_STATES", 0)
+    monkeypatch.setattr(implications, "MANY_STATES", 0)
     set_limits(monkeypatch, DEEP_ATTEMPTS=0, PROBES=0)
     for resumes in (False, True):
         found = climb(

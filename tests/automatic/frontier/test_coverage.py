@@ -30,7 +30,7 @@ from everyway import (
     timeout,
 )
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.frontier.results.progress import stop_after
 from everyway.automatic.frontier.storage.stored_results import from_stored, to_stored
 from everyway.automatic.mutation import strength as mutation
 from everyway.code import client, process, service

@@ -151,7 +151,7 @@ def holds(**levels):
     def is_held(search):
         evidence = search._climb.evidence
         config = tuple(axis.usual + levels.get(axis.name, 0) for axis in evidence.axes)
-        return evidence.is_held(next(iter(evidence.properties)), config)
+        return is_held(evidence, next(iter(evidence.properties)), config)
 
     return is_held
 

@@ -8,8 +8,35 @@ from everyway.automatic.frontier.checks.coverage import Coverage
 from everyway.automatic.frontier.checks.handler_errors import NO_HANDLER_FAILS
 from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import CheckTemplate, TaskFailure
-from everyway.automatic.frontier.knowledge.evidence import MANY_STATES, Evidence
+from everyway.automatic.frontier.knowledge.bugs import (
+    has_confirmed_bug,
+    has_confirmed_run,
+    has_found_bug,
+    may_need_fault,
+    needed_by_run,
+)
+from everyway.automatic.frontier.knowledge.doubted import open_doubts, rests_on_boundary, undoubted_passes
+from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
+from everyway.automatic.frontier.knowledge.implications import (
+    MANY_STATES,
+    adds_only_impossible_fault,
+    has_many_states,
+    is_broken,
+    is_held,
+    is_implied,
+    may_withhold,
+    open_promises,
+    raise_had_no_effect,
+    stated_level,
+    used_by_witness,
+)
+from everyway.automatic.frontier.knowledge.recording import (
+    add_failure,
+    add_result,
+    add_violation,
+    lacks_implicit,
+)
 from everyway.automatic.frontier.results.undecided import weakest_at_boundary
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.storage.stored_results import from_stored, to_stored
@@ -59,8 +86,8 @@ def add(
     evidence, config, *verdicts, states=10, is_cut=False, struck=(), exhausted=(), findings=(), **details
 ):
     coverage = Coverage(struck, exhausted, (), (), (), (), findings, ())
-    return evidence.add_result(
-        config, CheckResult(states, not is_cut, is_cut, "", verdicts, coverage, **details)
+    return add_result(
+        evidence, config, CheckResult(states, not is_cut, is_cut, "", verdicts, coverage, **details)
     )
 
 
@@ -89,8 +116,8 @@ def test_a_pass_carries_over_to_fewer_faults_of_the_same_model(
 ):
     assert not add(evidence, checked, holds(SAFE), holds(LIVE))
     for name, expected in (("safe", for_safety), ("live", for_progress)):
-        assert evidence.is_held(name, asked) is expected
-        assert (name not in evidence.open_promises(asked)) is expected
+        assert is_held(evidence, name, asked) is expected
+        assert (name not in open_promises(evidence, asked)) is expected
 
 
 @pytest.mark.parametrize(
@@ -100,17 +127,17 @@ def test_a_pass_carries_over_to_fewer_faults_of_the_same_model(
 def test_what_a_promise_has_read_limits_what_follows_from_its_pass(evidence, part, expected):
     checked = at(crashes=1, restarts=1)
     add(evidence, checked, holds(SAFE), parts_read={"safe": frozenset({part})})
-    assert [evidence.is_held("safe", config) for config in (checked, at(), at(crashes=1))] == expected
-    assert evidence.is_implied("safe", at(losses=ANY)) is (part == "left")
-    assert not evidence.is_implied("safe", at(losses=1))
+    assert [is_held(evidence, "safe", config) for config in (checked, at(), at(crashes=1))] == expected
+    assert is_implied(evidence, "safe", at(losses=ANY)) is (part == "left")
+    assert not is_implied(evidence, "safe", at(losses=1))
 
 
 def test_a_failed_audit_withdraws_all_results_without_a_run_also_later_ones(evidence):
     add(evidence, at(), holds(SAFE), violated(LIVE), violated(GOAL))
     add(evidence, at(losses=1), difference="a state is missing")
     add(evidence, at(losses=2), holds(SAFE))
-    assert not evidence.is_held("safe", at())
-    assert (evidence.is_broken("live", at()), evidence.is_broken("goal", at())) == (True, False)
+    assert not is_held(evidence, "safe", at())
+    assert (is_broken(evidence, "live", at()), is_broken(evidence, "goal", at())) == (True, False)
     assert evidence.complete == {}
 
 
@@ -121,9 +148,9 @@ def test_a_bug_beyond_the_bound_withdraws_the_passes_within_it(evidence, is_bug_
     if is_bug_first:
         add(evidence, at(losses=1), violated(SAFE))
     for config in (at(), at(losses=1), at(losses=2), at(crashes=1)):
-        evidence.add_result(config, CheckResult(10, True, False, "", (holds(SAFE),), coverage), rises=2)
+        add_result(evidence, config, CheckResult(10, True, False, "", (holds(SAFE),), coverage), rises=2)
     if not is_bug_first:
-        assert evidence.add_violation("safe", at(losses=1), violated(SAFE))
+        assert add_violation(evidence, "safe", at(losses=1), violated(SAFE))
     assert evidence.held["safe"] == {at(), at(crashes=1)}
 
 
@@ -160,20 +187,20 @@ def test_a_violation_persists_unless_more_steps_may_repair_it(
 ):
     assert add(evidence, checked, violated(SAFE), violated(LIVE)) is (ANY not in checked)
     for name, expected in (("safe", for_safety), ("live", for_progress)):
-        assert (evidence.is_broken(name, asked), evidence.is_implied(name, asked)) == (expected, expected)
+        assert (is_broken(evidence, name, asked), is_implied(evidence, name, asked)) == (expected, expected)
 
 
 def test_fewer_nodes_do_not_violate_progress(evidence):
     assert [add(evidence, at(size=1), violated(promise)) for promise in (SAFE, LIVE)] == [True, False]
-    assert evidence.is_implied("safe", at(size=1, losses=1))
+    assert is_implied(evidence, "safe", at(size=1, losses=1))
 
 
 @pytest.mark.parametrize("is_cut", [False, True])
 def test_a_run_from_a_sample_is_searched_again_for_a_shorter_one(evidence, is_cut):
     add(evidence, at(), violated(SAFE, is_shortest=False), violated(LIVE), is_cut=is_cut)
-    assert evidence.is_implied("safe", at()) is not is_cut
-    assert evidence.is_implied("safe", at(losses=1))
-    assert evidence.is_implied("live", at())
+    assert is_implied(evidence, "safe", at()) is not is_cut
+    assert is_implied(evidence, "safe", at(losses=1))
+    assert is_implied(evidence, "live", at())
 
 
 @pytest.mark.parametrize(
@@ -182,7 +209,7 @@ def test_a_run_from_a_sample_is_searched_again_for_a_shorter_one(evidence, is_cu
 def test_the_shortest_run_is_kept(evidence, later, kept):
     for length, is_shortest in ((3, False), later):
         add(evidence, at(), violated(SAFE, length, is_shortest=is_shortest), is_cut=True)
-    _, run = evidence.needed("safe", at())
+    _, run = needed_by_run(evidence, "safe", at())
     assert (run.length, run.is_shortest) == kept
 
 
@@ -199,17 +226,17 @@ def test_the_shortest_run_is_kept(evidence, later, kept):
 def test_a_bug_is_a_violation_within_the_assumptions(config, verdict, is_bug, is_final, has_run):
     evidence = evidence_of(Lossless)
     add(evidence, config, verdict)
-    assert evidence.has_found_bug is is_bug
-    assert evidence.has_confirmed_bug(are_faults_tried=True) is is_bug
-    assert evidence.has_confirmed_bug(are_faults_tried=False) is is_final
-    assert evidence.has_confirmed_run is has_run
+    assert has_found_bug(evidence) is is_bug
+    assert has_confirmed_bug(evidence, are_faults_tried=True) is is_bug
+    assert has_confirmed_bug(evidence, are_faults_tried=False) is is_final
+    assert has_confirmed_run(evidence) is has_run
 
 
 @pytest.mark.parametrize(("verdicts", "expected"), [([], True), ([holds(SAFE)], False)])
 def test_a_violation_with_a_lowered_parameter_is_a_bug_unless_the_default_holds(evidence, verdicts, expected):
     add(evidence, at(retries=1), violated(SAFE))
     add(evidence, at(), *verdicts, is_cut=not verdicts)
-    assert evidence.has_found_bug is expected
+    assert has_found_bug(evidence) is expected
 
 
 # Goals.
@@ -217,33 +244,33 @@ def test_a_violation_with_a_lowered_parameter_is_a_bug_unless_the_default_holds(
 
 def test_a_goal_that_needs_a_fault_is_not_violated(evidence):
     assert add(evidence, at(), violated(GOAL))
-    assert evidence.is_implied("goal", at())
+    assert is_implied(evidence, "goal", at())
     assert add(evidence, at(losses=1), holds(GOAL))
-    assert not evidence.has_found_bug
-    assert [evidence.is_held("goal", config) for config in (at(), at(losses=1))] == [False, True]
+    assert not has_found_bug(evidence)
+    assert [is_held(evidence, "goal", config) for config in (at(), at(losses=1))] == [False, True]
 
 
 def test_a_goal_that_was_reached_is_searched_only_with_fewer_faults(evidence):
     add(evidence, at(losses=2), holds(GOAL))
     configs = at(), at(losses=1), at(losses=2), at(losses=3), at(crashes=1), at(size=1)
-    assert [config for config in configs if not evidence.is_implied("goal", config)] == [at(), at(losses=1)]
+    assert [config for config in configs if not is_implied(evidence, "goal", config)] == [at(), at(losses=1)]
     assert not add(evidence, at(), violated(GOAL))
     assert not add(evidence, at(), holds(GOAL))
-    assert evidence.is_implied("goal", at(losses=1))
+    assert is_implied(evidence, "goal", at(losses=1))
 
 
 def test_an_unreached_goal_is_tried_under_each_single_fault(evidence):
     for config in (at(losses=1), at(crashes=1), at(crashes=1, restarts=1)):
-        assert evidence.may_need_fault("goal")
+        assert may_need_fault(evidence, "goal")
         assert not add(evidence, config, violated(GOAL))
-    assert not evidence.may_need_fault("goal")
-    assert evidence.is_implied("goal", at(size=3))
+    assert not may_need_fault(evidence, "goal")
+    assert is_implied(evidence, "goal", at(size=3))
 
 
 def test_a_goal_is_not_tried_under_crashes_that_the_model_cannot_have(evidence):
     add(evidence, at(losses=2), violated(GOAL))
-    evidence.add_failure(at(crashes=1), TaskFailure(ModelError("undeclared"), is_undeclared=True))
-    assert not evidence.may_need_fault("goal")
+    add_failure(evidence, at(crashes=1), TaskFailure(ModelError("undeclared"), is_undeclared=True))
+    assert not may_need_fault(evidence, "goal")
 
 
 def test_a_goal_that_more_copies_do_not_reach_is_violated(evidence):
@@ -253,11 +280,11 @@ def test_a_goal_that_more_copies_do_not_reach_is_violated(evidence):
 
 def test_a_goal_needs_the_faults_of_its_witness_unless_these_are_known_not_to_suffice(evidence):
     config = at(crashes=2, restarts=1)
-    assert evidence.used_by_witness("goal", config) == config
+    assert used_by_witness(evidence, "goal", config) == config
     add(evidence, config, holds(GOAL), witness_faults={"goal": {"crashes": 1}})
-    assert evidence.used_by_witness("goal", config) == at(crashes=1)
+    assert used_by_witness(evidence, "goal", config) == at(crashes=1)
     add(evidence, at(crashes=1), violated(GOAL))
-    assert evidence.used_by_witness("goal", config) == config
+    assert used_by_witness(evidence, "goal", config) == config
 
 
 # Doubts and the boundary.
@@ -278,15 +305,15 @@ def test_only_an_unpruned_pass_with_the_faults_and_more_copies_removes_a_doubt(
 ):
     add(evidence, at(losses=1), doubted(SAFE), doubted(GOAL))
     add(evidence, config, holds(SAFE), findings=findings)
-    assert list(evidence.open_doubts("safe")) == ([at(losses=1)] if is_open else [])
-    assert evidence.open_doubts("goal") == {}
+    assert list(open_doubts(evidence, "safe")) == ([at(losses=1)] if is_open else [])
+    assert open_doubts(evidence, "goal") == {}
 
 
 def test_a_doubt_with_more_copies_discounts_the_passes_that_allow_its_faults(evidence):
     for losses in range(3):
         add(evidence, at(losses=losses), holds(SAFE))
     add(evidence, at(losses=1, copies=2), doubted(SAFE))
-    assert evidence.undoubted_passes("safe") == {at()}
+    assert undoubted_passes(evidence, "safe") == {at()}
 
 
 def test_the_table_claims_no_faults_under_which_a_violation_is_unconfirmed(evidence):
@@ -301,18 +328,18 @@ def test_the_table_claims_no_faults_under_which_a_violation_is_unconfirmed(evide
 def test_a_promise_rests_on_the_boundary_unless_another_pass_covers_those_faults(evidence, config, expected):
     add(evidence, at(), holds(LIVE))
     add(evidence, config, holds(LIVE, rests_on_boundary=True))
-    assert evidence.rests_on_boundary("live") is expected
+    assert rests_on_boundary(evidence, "live") is expected
 
 
 def test_a_search_that_the_boundary_leaves_undecided_is_not_repeated(evidence):
     add(evidence, at(), Verdict(LIVE, Outcome.UNKNOWN, rests_on_boundary=True))
-    assert (evidence.is_implied("live", at()), evidence.is_held("live", at())) == (True, False)
+    assert (is_implied(evidence, "live", at()), is_held(evidence, "live", at())) == (True, False)
 
 
 def test_a_withheld_copy_counts_for_all_faults_of_its_instance(evidence):
     add(evidence, at(losses=1), findings=[COPY_WITHHELD])
     add(evidence, at(size=3))
-    assert [evidence.may_withhold(config) for config in (at(), at(size=3), at(copies=2))] == [
+    assert [may_withhold(evidence, config) for config in (at(), at(size=3), at(copies=2))] == [
         True,
         False,
         False,
@@ -324,12 +351,12 @@ def test_a_withheld_copy_counts_for_all_faults_of_its_instance(evidence):
 
 def add_within_bound(evidence, config, verdict, rises):
     coverage = Coverage((), (), (), (), (), (), (Finding(SEARCH_BOUNDED, ""),), ())
-    evidence.add_result(config, CheckResult(10, True, False, "", (verdict,), coverage), rises)
+    add_result(evidence, config, CheckResult(10, True, False, "", (verdict,), coverage), rises)
 
 
 def test_a_pass_within_a_bound_is_valid_only_up_to_its_level(evidence):
     add_within_bound(evidence, at(), holds(SAFE), 3)
-    assert [evidence.is_held("safe", at(), rises) for rises in (2, 3, 4)] == [True, True, False]
+    assert [is_held(evidence, "safe", at(), rises) for rises in (2, 3, 4)] == [True, True, False]
 
 
 @pytest.mark.parametrize(("rises", "is_open"), [(2, True), (4, False), (8, False)])
@@ -337,7 +364,7 @@ def test_a_pass_with_more_copies_outweighs_no_stall_beyond_its_bound(evidence, r
     stalled = Verdict(LIVE, Outcome.UNKNOWN, unconfirmed=Unconfirmed(violated(LIVE, stall=Stall()), 1))
     add_within_bound(evidence, at(copies=2), holds(LIVE), rises)
     add_within_bound(evidence, at(), stalled, 4)
-    assert list(evidence.open_doubts("live")) == ([at()] if is_open else [])
+    assert list(open_doubts(evidence, "live")) == ([at()] if is_open else [])
 
 
 # The extent of the search.
@@ -375,9 +402,9 @@ def test_a_pass_under_any_number_of_faults_covers_the_most_that_are_known_to_occ
 
 def test_with_fair_restarts_a_node_stays_down_only_for_promises_that_use_no_restart():
     evidence = evidence_of(options=FAIR_RESTARTS)
-    assert evidence.properties.keys() - evidence.open_promises(at(crashes=1)) == {"live"}
+    assert evidence.properties.keys() - open_promises(evidence, at(crashes=1)) == {"live"}
     add(evidence, at(crashes=1, restarts=1), violated(LIVE))
-    assert evidence.is_broken("live", at(crashes=1))
+    assert is_broken(evidence, "live", at(crashes=1))
 
 
 @pytest.mark.parametrize(
@@ -410,13 +437,13 @@ def test_fair_restarts_give_each_crash_a_restart_unless_the_caller_allows_fewer(
 )
 def test_an_error_of_the_model_is_raised(evidence, config, is_during_search):
     with pytest.raises(ModelError, match="wrong"):
-        evidence.add_failure(config, TaskFailure(ModelError("wrong"), is_during_search=is_during_search))
+        add_failure(evidence, config, TaskFailure(ModelError("wrong"), is_during_search=is_during_search))
 
 
 def test_an_error_outside_what_the_model_was_written_for_is_only_recorded(evidence):
     failing, refused = [at(size=1), at(losses=ANY)], [at(size=0), at(size=3)]
     for config in failing + refused:
-        evidence.add_failure(config, TaskFailure(ModelError("wrong"), is_during_search=config in failing))
+        add_failure(evidence, config, TaskFailure(ModelError("wrong"), is_during_search=config in failing))
     assert (list(evidence.failures), list(evidence.refusals)) == (failing, refused)
 
 
@@ -427,7 +454,7 @@ def test_an_assert_may_rely_on_the_assumptions_unless_the_caller_asks_for_more_f
     axes, losses, is_checked
 ):
     evidence = Evidence(Lossless(), CheckTemplate((SAFE, NO_HANDLER_FAILS), ()), NO_FAULTS, axes)
-    names = evidence.open_promises(evidence.space.alone(fault_axis("losses"), losses))
+    names = open_promises(evidence, evidence.space.alone(fault_axis("losses"), losses))
     assert names == ({"safe", NO_HANDLER_FAILS.name} if is_checked else {"safe"})
 
 
@@ -435,9 +462,9 @@ def test_a_check_that_ends_early_leaves_the_unbroken_implicit_promises_open():
     implicit = ImplicitPromise("implicit", SAFE.kind, lambda world: True)
     evidence = Evidence(Cluster(), CheckTemplate((SAFE, implicit), ()), NO_FAULTS, AXES)
     everything = [violated(promise) for promise in evidence.properties.values()]
-    assert evidence.lacks_implicit(CheckResult(1, False, False, StopReason.DECIDED, [violated(SAFE)]))
-    assert not evidence.lacks_implicit(CheckResult(1, False, False, StopReason.DECIDED, everything))
-    assert not evidence.lacks_implicit(CheckResult(1, True, False, ""))
+    assert lacks_implicit(evidence, CheckResult(1, False, False, StopReason.DECIDED, [violated(SAFE)]))
+    assert not lacks_implicit(evidence, CheckResult(1, False, False, StopReason.DECIDED, everything))
+    assert not lacks_implicit(evidence, CheckResult(1, True, False, ""))
 
 
 # Sizes, and faults that cannot occur.
@@ -461,7 +488,7 @@ def test_only_a_complete_search_without_reduction_gives_the_size_of_a_configurat
 @pytest.mark.parametrize(("excess", "expected"), [(-1, False), (0, True), (1, True)])
 def test_a_large_default_makes_every_configuration_large(evidence, excess, expected):
     add(evidence, at(), states=MANY_STATES + excess)
-    assert evidence.has_many_states(at(losses=1)) is expected
+    assert has_many_states(evidence, at(losses=1)) is expected
 
 
 @pytest.mark.parametrize(
@@ -498,7 +525,7 @@ def test_a_number_of_faults_is_known_to_occur_only_if_a_run_has_spent_them(
 def test_a_fault_that_can_strike_no_message_needs_no_check(evidence, details, asked, promises, expected):
     add(evidence, at(losses=1), **details)
     add(evidence, at(crashes=1), holds(SAFE))
-    assert evidence.adds_only_impossible_fault(asked, promises, 0) is expected
+    assert adds_only_impossible_fault(evidence, asked, promises, 0) is expected
 
 
 @pytest.mark.parametrize(
@@ -518,12 +545,12 @@ def test_a_raise_has_no_effect_if_it_adds_no_state_or_its_fault_never_occurs(
 ):
     add(evidence, lower)
     add(evidence, raised, **details)
-    assert evidence.raise_had_no_effect(raised) is expected
+    assert raise_had_no_effect(evidence, raised) is expected
 
 
 def test_an_aborted_check_decides_nothing_and_has_a_positive_size(evidence):
-    evidence.add_result(at(), CheckResult.aborted(StopReason.MAX_MEMORY))
-    assert evidence.open_promises(at()) == evidence.properties.keys()
+    add_result(evidence, at(), CheckResult.aborted(StopReason.MAX_MEMORY))
+    assert open_promises(evidence, at()) == evidence.properties.keys()
     assert (evidence.sizes, evidence.cut) == ({at(): 1}, {at()})
 
 
@@ -533,7 +560,7 @@ def test_an_aborted_check_decides_nothing_and_has_a_positive_size(evidence):
 def add_within(evidence, config, rises, verdict):
     evidence.bounding.parts = (GrowingPart("n", (0, 1, 2, 3, 4)),)
     coverage = Coverage((), (), (), (), (), (), [Finding(SEARCH_PRUNED, "")], ())
-    evidence.add_result(config, CheckResult(9, True, False, "", [verdict], coverage), rises)
+    add_result(evidence, config, CheckResult(9, True, False, "", [verdict], coverage), rises)
 
 
 def level(limit):
@@ -545,14 +572,14 @@ PARTIAL = holds(LIVE, rests_on_boundary=True)
 
 def test_a_fault_that_is_unused_within_the_bound_is_not_unlimited_if_it_harms_beyond_it(evidence):
     add_within(evidence, at(losses=1), 2, holds(SAFE))
-    evidence.add_violation("safe", at(losses=3), violated(SAFE))
+    add_violation(evidence, "safe", at(losses=3), violated(SAFE))
     assert not Extent(evidence, ()).holds("safe", at(losses=3))
 
 
 def test_the_report_states_the_lowest_bound_of_its_passes(evidence):
     add_within(evidence, at(), 4, holds(SAFE))
     add_within(evidence, at(losses=1), 2, holds(SAFE))
-    assert evidence.stated_level == 2
+    assert stated_level(evidence) == 2
 
 
 @pytest.mark.parametrize(
@@ -568,21 +595,21 @@ def test_the_weakest_pass_stands_for_a_promise(evidence, better, worse):
 def test_a_partial_pass_does_not_raise_the_bound_of_a_full_one(evidence):
     add_within(evidence, at(), 2, level(64))
     add_within(evidence, at(), 4, PARTIAL)
-    assert (evidence.stated_level, weakest_at_boundary(evidence, "live").waits) == (2, Waits.LEVEL)
+    assert (stated_level(evidence), weakest_at_boundary(evidence, "live").waits) == (2, Waits.LEVEL)
 
 
-@pytest.mark.parametrize(("count", "is_held"), [(1, True), (2, False)])
-def test_a_partial_pass_counts_only_for_a_single_fault(count, is_held):
+@pytest.mark.parametrize(("count", "counts"), [(1, True), (2, False)])
+def test_a_partial_pass_counts_only_for_a_single_fault(count, counts):
     evidence = evidence_of(axes=None)
     config = evidence.space.alone(next(axis for axis in evidence.axes if axis.name == "crashes"), count)
     add_within(evidence, config, 2, PARTIAL)
-    assert evidence.is_held("live", config) is is_held
+    assert is_held(evidence, "live", config) is counts
 
 
 def test_the_run_of_a_starved_timer_is_no_doubt(evidence):
     run = Unconfirmed(violated(SAFE, stall=Stall()), 1)
     add(evidence, at(), Verdict(SAFE, Outcome.UNKNOWN, unconfirmed=run, waits=Waits.STARVED))
-    assert evidence.open_doubts("safe") == {}
+    assert open_doubts(evidence, "safe") == {}
 
 
 @pytest.mark.parametrize("verdict", [holds(LIVE), level(64), PARTIAL])

@@ -19,7 +19,7 @@ from everyway import (
     durable,
     on,
 )
-from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.frontier.results.progress import stop_after
 
 pytestmark = pytest.mark.slow
 
@@ -80,7 +80,7 @@ def restarts_repair_nothing(original, prop, names):
     return False
 
 
-@fault("automatic.frontier.knowledge.evidence", "Evidence.cannot_strike")
+@fault("automatic.frontier.knowledge.implications", "cannot_strike")
 def no_message_fault_strikes(original, evidence, kind, config):
     return kind in ("losses", "duplicates")
 

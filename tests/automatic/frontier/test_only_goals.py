@@ -7,6 +7,7 @@ from everyway import Faults, Message, Node, Outcome, Protocol, assume, choice, c
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.knowledge.recording import add_result
 from everyway.automatic.frontier.results.merging import frontier_of
 from everyway.language import ModelError
 from everyway.testing import assert_survives
@@ -78,8 +79,8 @@ def test_an_assert_may_rely_on_the_assumptions():
 def test_a_goal_is_reported_with_the_faults_of_its_run():
     search = Climb(Payment(), CheckTemplate((paid, bank_is_down), ()))
     config = tuple(int(axis.name in ("duplicates", "crashes")) for axis in search.evidence.axes)
-    search.evidence.add_result(
-        config, CachedChecker(search.evidence.check).run(Faults(duplicates=1, crashes=1))
+    add_result(
+        search.evidence, config, CachedChecker(search.evidence.check).run(Faults(duplicates=1, crashes=1))
     )
     found = frontier_of(search)
     assert found["paid"].needs is None

@@ -83,3 +83,15 @@ def test_a_callback_of_an_earlier_release_can_still_read_the_search():
             Group(), quick=True, on_progress=lambda climb: seen.add((climb.budget.total, *climb.properties))
         )
     assert seen == {(100, "few")}
+
+
+def test_it_can_also_call_the_former_methods_of_the_search():
+    seen = set()
+
+    def note(climb):
+        seen.add((climb.is_held("few", climb.space.default), climb.has_confirmed_run, climb.current is None))
+        assert not hasattr(climb, "no_such_name")
+
+    with pytest.warns(DeprecationWarning, match="is internal to the search"):
+        search(Group(), quick=True, on_progress=note)
+    assert (True, False, False) in seen

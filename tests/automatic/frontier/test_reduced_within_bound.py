@@ -8,6 +8,7 @@ from attrs import frozen
 from everyway import Message, Node, Protocol, always, choice, durable, on
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.knowledge.implications import is_held, stated_bound
 from everyway.automatic.frontier.planning.plan import Stage
 from everyway.automatic.frontier.planning.requests import Request
 from everyway.automatic.frontier.planning.stages import bounds, safety, table
@@ -61,19 +62,19 @@ def reduced_search(parts=("client.issued",), *, endless_under=None, raises=False
 @pytest.mark.parametrize("parts", [["client.issued"], ["client.issued", "messages"]], ids=str)
 def test_one_check_decides_all_faults_within_the_bound(parts):
     evidence = reduced_search(parts).evidence
-    assert evidence.is_held("low", evidence.space.with_any(["losses", "duplicates", "crashes", "restarts"]))
-    assert (evidence.checks, dict(evidence.stated_bound.limits)) == (1, dict.fromkeys(parts, 2))
+    assert is_held(evidence, "low", evidence.space.with_any(["losses", "duplicates", "crashes", "restarts"]))
+    assert (evidence.checks, dict(stated_bound(evidence).limits)) == (1, dict.fromkeys(parts, 2))
 
 
 def test_the_bound_rises_by_the_same_method():
     evidence = reduced_search(raises=True).evidence
-    assert (evidence.checks, evidence.stated_bound.argument) == (3, "client.issued=4")
+    assert (evidence.checks, stated_bound(evidence).argument) == (3, "client.issued=4")
 
 
 def test_the_pass_does_not_spare_a_cell_that_needs_no_bound():
     search = reduced_search(endless_under="losses")
     default = search.evidence.space.default
-    assert search.evidence.is_held("low", default)
+    assert is_held(search.evidence, "low", default)
     assert "low" in search.history.promises_for(Request(default, 1))
 
 

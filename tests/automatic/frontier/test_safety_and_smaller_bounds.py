@@ -26,6 +26,8 @@ from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.checks.work import Effort, work_of
 from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.knowledge.implications import open_promises
+from everyway.automatic.frontier.knowledge.recording import add_result
 from everyway.automatic.frontier.planning.requests import MAX_DEPTH, History, Request
 from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
 from everyway.automatic.frontier.planning.stages import bounds, samples, table
@@ -177,7 +179,7 @@ def test_only_waits_that_were_too_many_are_tried_within_a_smaller_bound(waits, l
     note = Verdict(evidence.properties["live"], Outcome.UNKNOWN, rests_on_boundary=True, waits=waits)
     evidence.boundary_notes["live"] = {default: note}
     evidence.bounding.set_level("live", default, 2)
-    assert [level for level in (1, 2, 3) if "live" in evidence.open_promises(default, level)] == levels
+    assert [level for level in (1, 2, 3) if "live" in open_promises(evidence, default, level)] == levels
 
 
 @pytest.mark.parametrize(("is_quick", "most"), [(True, table.QUICK_RETRY_WORK), (False, VERDICT_WORK)])
@@ -229,9 +231,9 @@ def test_a_pass_under_more_faults_decides_the_safety_that_a_waiting_timer_has_le
     search = Climb(LiveTerms(), CheckTemplate(None, ()))
     evidence, prop = search.evidence, search.evidence.properties[name]
     waiting = Verdict(prop, Outcome.UNKNOWN, rests_on_boundary=True)
-    evidence.add_result(evidence.space.default, cut_result(verdicts=[waiting]))
+    add_result(evidence, evidence.space.default, cut_result(verdicts=[waiting]))
     passed = evolve(CheckResult.aborted(""), is_complete=True, verdicts=[Verdict(prop, Outcome.HOLDS)])
-    evidence.add_result(search.plan.state.cells[0], passed)
+    add_result(evidence, search.plan.state.cells[0], passed)
     assert preview_of(search)[name].outcome is outcome
 
 

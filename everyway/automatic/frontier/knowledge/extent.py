@@ -18,7 +18,9 @@ from everyway.language import EverywayError, System
 from everyway.language.arguments import with_parameters
 
 from .bounding import UNBOUNDED
+from .doubted import open_doubts, undoubted_passes
 from .evidence import Evidence
+from .implications import cannot_strike, is_broken, stated_level
 
 
 class Extent:
@@ -34,7 +36,7 @@ class Extent:
         self._evidence, self._impossible = evidence, impossible
         self._checked = {config: self._reduced_budget(config) for config in evidence.reduced}
         self._checked |= {config: self._checked_budget(config) for config in evidence.complete}
-        self._level = evidence.stated_level if level is None else level
+        self._level = stated_level(evidence) if level is None else level
         self._survivals: dict[tuple[str, Configuration], Survival] = {}
         self._decided: dict[Configuration, bool] = {}
         self._crashable: dict[Configuration, int | None] = {}
@@ -50,7 +52,7 @@ class Extent:
         """Return the fault budgets under which a promise holds with the parameters of a configuration."""
         evidence, parameters = self._evidence, self._evidence.space.parameters_of(config)
         if (name, parameters) not in self._survivals:
-            held = sorted(evidence.undoubted_passes(name) & self._checked.keys())
+            held = sorted(undoubted_passes(evidence, name) & self._checked.keys())
             # Within a lower bound than the report states, a budget may be unused that would count there.
             held = [other for other in held if evidence.bounding.level(name, other) >= self._level]
             self._survivals[name, parameters] = Survival(
@@ -72,7 +74,7 @@ class Extent:
         evidence, checked = self._evidence, self._checked[config]
         if evidence.bounding.level(name, config) == UNBOUNDED:
             return checked
-        failing = [*evidence.violations[name], *evidence.open_doubts(name)]
+        failing = [*evidence.violations[name], *open_doubts(evidence, name)]
         harmful = {kind for other in failing for kind in self._counts(other)}
         return evolve(checked, unlimited=checked.unlimited - harmful)
 
@@ -133,7 +135,7 @@ class Extent:
             unlimited = {
                 kind for kind in counts if kind not in coverage.exhausted or kind not in coverage.struck
             }
-            unlimited |= {axis.name for axis in evidence.axes if evidence.cannot_strike(axis.name, config)}
+            unlimited |= {axis.name for axis in evidence.axes if cannot_strike(evidence, axis.name, config)}
             occurred = {
                 kind: count if kind in coverage.exhausted else self._most_used(kind, config)
                 for kind, count in counts.items()
@@ -274,7 +276,7 @@ class Extent:
         if config not in self._decided:
             self._decided[config] = bool(self._names) and all(
                 self.holds(name, config)
-                or self._evidence.is_broken(name, config)
+                or is_broken(self._evidence, name, config)
                 or self._is_absent(name, config)
                 for name in self._names
             )

@@ -15,6 +15,8 @@ from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.semantics.bound import Bound
 
 from .evidence import Evidence
+from .implications import stated_bound, stated_level
+from .recording import add_difference, add_violation
 from .shrunk_violations import add_with_numbers
 
 MIN_TOTAL_WORK, WORK_PER_SEARCH_WORK = 1_500, 150
@@ -41,7 +43,7 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
             properties = [prop for prop in check.properties if prop.name in claims[config]]
             sample = Sample(check.system, properties).draw(total / len(largest))
             audited = compare(sample, [Verdict(prop, Outcome.HOLDS) for prop in properties])
-            evidence.add_difference(audited.difference)
+            add_difference(evidence, audited.difference)
             for violation in audited.verdicts:
                 name = violation.property.name
                 if violation.outcome is not Outcome.VIOLATED:
@@ -49,7 +51,7 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
                 if is_unlimited(config):
                     add_with_numbers(evidence, config, name, violation, deadline)
                 else:
-                    evidence.add_violation(name, config, violation)
+                    add_violation(evidence, name, config, violation)
 
     try_until(deadline + OVERTIME_SECONDS, audit_each)
 
@@ -57,8 +59,8 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
 def _claimed_bound(evidence: Evidence, config: Configuration, names: set[str]) -> Bound:
     """Return the stated bound, or the wider one that the report names for these passes."""
     bounding = evidence.bounding
-    is_wider = all(bounding.level(name, config) >= bounding.rises > evidence.stated_level for name in names)
-    return bounding.bound(bounding.rises) if is_wider else evidence.stated_bound
+    is_wider = all(bounding.level(name, config) >= bounding.rises > stated_level(evidence) for name in names)
+    return bounding.bound(bounding.rises) if is_wider else stated_bound(evidence)
 
 
 def _final_claims(evidence: Evidence) -> dict[Configuration, set[str]]:

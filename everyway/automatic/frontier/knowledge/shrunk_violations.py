@@ -42,7 +42,9 @@ from everyway.language.semantics.runs import (
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.transition_system import bounded_lookahead
 
+from .bugs import is_bug
 from .evidence import Evidence, LoweredViolation
+from .recording import add_violation
 from .withheld_copies import is_real
 
 OVERTIME_SECONDS = 0.3
@@ -130,7 +132,7 @@ def add_with_numbers(
     check = evidence.check_at(numbered)
     path = _replay_under_numbers(check.system, normalize_path(check.system, violation.path))
     if evidence.is_timed:
-        return numbered if evidence.add_violation(name, numbered, evolve(violation, path=path)) else None
+        return numbered if add_violation(evidence, name, numbered, evolve(violation, path=path)) else None
     found = Counterexample(check.system, find_property(name, check.properties), path)
     return _add_shrunk(evidence, found, deadline, violation.loop)
 
@@ -192,7 +194,7 @@ def add_with_default_parameters(
     if violation.path is not None and violation.times is not None:
         same = _timed_replay(evidence.check_at(restored), name, violation, range(1, len(violation.path)))
         if same is not None:
-            evidence.add_violation(name, restored, same)
+            add_violation(evidence, name, restored, same)
 
 
 def _without_needless_faults(check: Check, name: str, violation: Verdict) -> Verdict:
@@ -257,7 +259,7 @@ def lower_given_faults(evidence: Evidence, deadline: float) -> None:
                 needed, run = new or (config, violation)
                 if (
                     known
-                    and evidence.is_bug(name, config)
+                    and is_bug(evidence, name, config)
                     and not evidence.space.is_within_assumptions(name, needed)
                 ):
                     needed, run = known[:2]  # a shorter run does not withdraw a bug
@@ -328,7 +330,7 @@ def _add_shrunk(
     if config in violations and len(shrunk.path) <= len(violations[config].path or ()):
         violations[config] = violations[config] if violations[config].is_shortest else violation
         return config
-    return config if evidence.add_violation(shrunk.property.name, config, violation) else None
+    return config if add_violation(evidence, shrunk.property.name, config, violation) else None
 
 
 def _shrink(

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.automatic.frontier.knowledge.doubted import open_doubts
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.property import PropertyKind
 
@@ -42,7 +43,7 @@ def _may_withdraw(state: PlanState) -> bool:
     """Return whether a further run could still reach a goal, or remove a doubt."""
     evidence = state.evidence
     goals = [name for name, prop in evidence.properties.items() if prop.kind is PropertyKind.POSSIBLE]
-    doubts = [doubt for name in evidence.properties for doubt in evidence.open_doubts(name).values()]
+    doubts = [doubt for name in evidence.properties for doubt in open_doubts(evidence, name).values()]
     return not all(evidence.held[name] for name in goals) or any(map(needs_copies, doubts))
 
 

@@ -10,7 +10,9 @@ from attrs import evolve, field, frozen
 from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
 from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES, UNBOUNDED
+from everyway.automatic.frontier.knowledge.bugs import has_found_bug
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import adds_only_impossible_fault, open_promises
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.automatic.frontier.space.inference import REPAIRABLE
@@ -162,7 +164,7 @@ class History:
     def record(self, request: Request, result: CheckResult) -> None:
         """Note the result of a check."""
         evidence = self._evidence
-        is_decided = request.config in evidence.complete and not evidence.open_promises(request.config)
+        is_decided = request.config in evidence.complete and not open_promises(evidence, request.config)
         is_repeat = is_decided and evidence.bounding.is_endless(request.config)
         is_usual = request.method is Method.EXPLICIT and request.rises >= evidence.bounding.rises
         if is_usual and (result.is_complete or not (request.is_sample or is_repeat)):
@@ -206,7 +208,7 @@ class History:
         """Return the names of the promises that a request should check; none if it can be skipped."""
         evidence = self._evidence
         if request.attempt is not None:
-            return set() if evidence.has_found_bug else set(request.attempt.bounds.properties)
+            return set() if has_found_bug(evidence) else set(request.attempt.bounds.properties)
         if request in self.started or self.is_too_large(request) or self._adds_only_crashes(request):
             return set()
         has_counter = evidence.bounding.has_counter and evidence.bounding.is_endless(request.config)
@@ -217,13 +219,15 @@ class History:
         if self.reduced_within_bound and not evidence.bounding.is_endless(request.config):
             rises = UNBOUNDED  # with these faults the model seems finite, so the bound is not needed
         names = {
-            name for name in evidence.open_promises(request.config, rises) if self._applies(request, name)
+            name for name in open_promises(evidence, request.config, rises) if self._applies(request, name)
         }
         names = {name for name in names if not self._breaks_despite_restarts(name, request.config)}
         properties = [evidence.properties[name] for name in names]
-        if all(map(is_implicit, properties)) and (request.method is Method.REDUCED or evidence.has_found_bug):
+        if all(map(is_implicit, properties)) and (
+            request.method is Method.REDUCED or has_found_bug(evidence)
+        ):
             return set()
-        return set() if evidence.adds_only_impossible_fault(request.config, properties, rises) else names
+        return set() if adds_only_impossible_fault(evidence, request.config, properties, rises) else names
 
     def _adds_only_crashes(self, request: Request) -> bool:
         """Return whether no node can crash, and a sample has been started without the crashes that this one allows.
@@ -244,7 +248,7 @@ class History:
             and space.has_default_parameters(config)
             and isinstance(system, System)
             and not any(system.may_strike("crashes", name) for name in system.start)
-            and evidence.open_promises(config, UNBOUNDED) <= evidence.open_promises(without, UNBOUNDED)
+            and open_promises(evidence, config, UNBOUNDED) <= open_promises(evidence, without, UNBOUNDED)
         )
 
     def _breaks_despite_restarts(self, name: str, config: Configuration) -> bool:

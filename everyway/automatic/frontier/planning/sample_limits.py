@@ -11,6 +11,7 @@ from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.work import WorkBudget, work_of
 from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import open_promises
 from everyway.automatic.frontier.space.configurations import Configuration
 
 from .requests import CONTINUED_WORK, MAX_DEPTH, SAMPLE_WIDTH, Batches, History, Request
@@ -62,7 +63,7 @@ class SampleLimits:
         for config in configs:
             if self._may_end(config) and self._budget.left >= CONTINUED_WORK:
                 yield [evolve(Request.sample(config), width=self._continued_width(config), is_continued=True)]
-                if self._evidence.open_promises(config, UNBOUNDED):
+                if open_promises(self._evidence, config, UNBOUNDED):
                     return
 
     def _continued_width(self, config: Configuration) -> int:

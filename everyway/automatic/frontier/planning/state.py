@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 
 from attrs import evolve
 
 from everyway.automatic.frontier.checks.work import WorkBudget
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import is_broken, open_promises
 from everyway.automatic.frontier.space.axes import ANY, Axis
 from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.automatic.frontier.space.inference import REPAIRABLE, REPAIRED_FAULTS, free_faults
@@ -126,7 +128,7 @@ class PlanState:
     @property
     def has_open_cells(self) -> bool:
         """Whether some promise is undecided without faults, or in a cell."""
-        return any(map(self.evidence.open_promises, self.table))
+        return any(map(partial(open_promises, self.evidence), self.table))
 
     def keep_repairable_cells(self) -> None:
         """Drop the cells whose faults no restart or heal repairs."""
@@ -150,7 +152,7 @@ class PlanState:
         for name, prop in evidence.properties.items():
             if prop.kind in SAFETY:
                 kinds = [
-                    axis.name for axis in self.faults if not evidence.is_broken(name, space.alone(axis, ANY))
+                    axis.name for axis in self.faults if not is_broken(evidence, name, space.alone(axis, ANY))
                 ]
                 configs.append(space.with_any(kinds, config))
         return configs

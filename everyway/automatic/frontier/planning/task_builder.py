@@ -6,6 +6,7 @@ from collections.abc import Hashable
 
 from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import Task
+from everyway.automatic.frontier.knowledge.implications import has_many_states
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
@@ -76,7 +77,9 @@ class TaskBuilder:
             samples_predicates=self._needs_purity_test(request),
             # In a small check, these cost more than they save.
             reduces=is_wide and self.removes_dead_messages and not has_free_counter,
-            symmetry=self._uses_symmetry and not request.is_sample and self._evidence.has_many_states(config),
+            symmetry=self._uses_symmetry
+            and not request.is_sample
+            and has_many_states(self._evidence, config),
         )
 
     def _has_too_many_waits(self, request: Request, names: set[str]) -> bool:

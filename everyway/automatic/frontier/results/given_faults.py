@@ -6,6 +6,7 @@ from attrs import evolve
 
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Break, Standing
+from everyway.automatic.frontier.knowledge.implications import is_broken
 from everyway.automatic.frontier.space.budgets import is_within
 from everyway.explorer.verdict import Outcome
 
@@ -15,7 +16,7 @@ from .standings import combination, in_order
 def judge_given_faults(climb: Climb, standing: Standing) -> Standing:
     """Turn a known limit into a bug, if the search has started with its faults and the promise has held nowhere."""
     evidence, prop = climb.evidence, standing.property
-    if standing.outcome is not Outcome.UNKNOWN or not evidence.is_broken(prop.name, evidence.space.default):
+    if standing.outcome is not Outcome.UNKNOWN or not is_broken(evidence, prop.name, evidence.space.default):
         return standing
     given = combination(evidence, evidence.space.default).faults
     lacks_restart = given.get("restarts", 0) < given.get("crashes", 0)

@@ -10,8 +10,10 @@ from attrs import evolve
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing, plural
 from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES
+from everyway.automatic.frontier.knowledge.bugs import has_found_bug, is_bug, needed_by_run
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
+from everyway.automatic.frontier.knowledge.implications import is_held, stated_bound, stated_level
 from everyway.automatic.frontier.space.axes import is_single
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import MAX_PROBE_STATES
@@ -83,11 +85,11 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         *_unused(evidence, impossible, required),
         *(finding for finding in of_checks if finding.code not in (SATISFIED_BY_FAULT, SEARCH_BOUNDED)),
         *([bound_assumption(check.bound)] if _rests_on_bound(climb, of_checks) else []),
-        *(() if evidence.has_found_bug else _smaller_bound(evidence, impossible)),
+        *(() if has_found_bug(evidence) else _smaller_bound(evidence, impossible)),
         *_satisfied_by_faults(climb),
         *(() if required else _restrictions(evidence)),
         *(() if required else _fair_repairs(evidence)),
-        *(() if required or evidence.has_found_bug else _narrowings(evidence, extent)),
+        *(() if required or has_found_bug(evidence) else _narrowings(evidence, extent)),
     )
     shown = [
         prop
@@ -145,7 +147,7 @@ def _stated_bound(climb: Climb) -> Bound:
     """Return the bound on which the passes rest, including those with fair repairs."""
     limits: dict[str, float] = {}
     for search in (climb, *climb.with_repairs.values()):
-        for name, limit in search.evidence.stated_bound.limits:
+        for name, limit in stated_bound(search.evidence).limits:
             limits[name] = min(limit, limits.get(name, limit))
     return Bound(tuple(limits.items()))
 
@@ -164,7 +166,7 @@ def _rests_on_bound(climb: Climb, findings: Iterable[Finding]) -> bool:
 def _smaller_bound(evidence: Evidence, impossible: Collection[str]) -> Iterator[Finding]:
     """Yield a notice if some cell was decided only within a lowered bound, which may leave no room for a bug."""
     level = max(evidence.bounding.rises, FIRST_RISES)
-    if evidence.stated_level >= level:
+    if stated_level(evidence) >= level:
         return
     faults = [axis for axis in evidence.axes if axis.is_fault and axis.name not in impossible]
     cells = [evidence.space.default, *(evidence.space.alone(axis, axis.usual + 1) for axis in faults)]
@@ -172,7 +174,7 @@ def _smaller_bound(evidence: Evidence, impossible: Collection[str]) -> Iterator[
         f"'{name}'"
         for name, prop in evidence.properties.items()
         if not is_implicit(prop)
-        if any(evidence.is_held(name, cell) and not evidence.is_held(name, cell, level) for cell in cells)
+        if any(is_held(evidence, name, cell) and not is_held(evidence, name, cell, level) for cell in cells)
     ]
     if names:
         text = (
@@ -239,10 +241,10 @@ def preview_of(climb: Climb) -> Frontier:
     for name, prop in evidence.properties.items():
         breaks = [
             Break(
-                combination(evidence, evidence.needed(name, config)[0]),
+                combination(evidence, needed_by_run(evidence, name, config)[0]),
                 evidence.check,
                 evolve(evidence.violations[name][config], why=""),
-                evidence.is_bug(name, config),
+                is_bug(evidence, name, config),
             )
             for config in minimal_violations(climb, prop)
         ]
@@ -349,7 +351,7 @@ def _satisfied_by_faults(climb: Climb) -> Iterator[Finding]:
         if not axis.is_fault or axis.name not in ("restarts", "partitions", "cuts"):
             continue
         config = evidence.space.alone(axis, 1)
-        held = [prop for prop in pending if evidence.is_held(prop.name, config)]
+        held = [prop for prop in pending if is_held(evidence, prop.name, config)]
         if not held:
             continue
         system = evidence.check_at(config).system

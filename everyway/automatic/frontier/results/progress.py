@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING
 
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Frontier
+from everyway.automatic.frontier.knowledge import bugs, doubted, implications, recording
+from everyway.automatic.frontier.knowledge.bugs import has_found_bug
+from everyway.automatic.frontier.knowledge.doubted import open_doubts
+from everyway.automatic.frontier.knowledge.implications import is_held, stated_bound
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import SAFETY
@@ -34,7 +40,7 @@ class Progress:
     @property
     def has_found_bug(self) -> bool:
         """Whether a promise is violated within the model's assumptions."""
-        return self._climb.evidence.has_found_bug
+        return has_found_bug(self._climb.evidence)
 
     @property
     def stalled(self) -> list[str]:
@@ -42,7 +48,7 @@ class Progress:
         evidence, names = self._climb.evidence, []
         for name in evidence.properties:
             config = first_doubt(evidence, name)
-            if config is not None and not needs_copies(evidence.open_doubts(name)[config]):
+            if config is not None and not needs_copies(open_doubts(evidence, name)[config]):
                 names.append(name)
         return names
 
@@ -55,14 +61,14 @@ class Progress:
         return [
             name
             for name, prop in evidence.properties.items()
-            if prop.kind in SAFETY and not is_implicit(prop) and not evidence.open_doubts(name)
-            if all(evidence.is_held(name, config) for config in state.table)
+            if prop.kind in SAFETY and not is_implicit(prop) and not open_doubts(evidence, name)
+            if all(is_held(evidence, name, config) for config in state.table)
         ]
 
     @property
     def bound(self) -> Bound:
         """The bound within which all passes so far are valid."""
-        return self.check.bound | self._climb.evidence.stated_bound
+        return self.check.bound | stated_bound(self._climb.evidence)
 
     def preview(self) -> Frontier:
         """Return the standings so far. Their runs cannot be replayed."""
@@ -78,6 +84,35 @@ class Progress:
             """Keep the callbacks of release 0.8 working, which got the search itself."""
             if name.startswith("_"):
                 raise AttributeError(name)
-            value = getattr(self._climb if hasattr(self._climb, name) else self._climb.evidence, name)
+            value = _former_member(self._climb, name)
             warn(f"'{name}' is internal to the search, and reading it is deprecated: use preview().")
             return value
+
+
+def _former_member(climb: Climb, name: str) -> object:
+    """Return what ``Climb`` had under a name in release 0.8, from the part that has it now."""
+    for part in (climb, climb.evidence):
+        if hasattr(part, name):
+            return getattr(part, name)
+    if name == "has_confirmed_run":
+        return bugs.has_confirmed_run(climb.evidence)
+    for module in (bugs, doubted, implications, recording):
+        if function := getattr(module, "needed_by_run" if name == "needed" else name, None):
+            return partial(function, climb.evidence)
+    raise AttributeError(f"'Progress' object has no attribute '{name}'")
+
+
+def stop_after(checks: int, states: int, *, stop_at_first_bug: bool = False) -> Callable[[Progress], None]:
+    """Return a progress callback that interrupts a search, at the same check on every machine.
+
+    Args:
+        checks: the number of checks after which it stops.
+        states: the total number of states after which it stops.
+        stop_at_first_bug: whether it also stops at the first bug, without minimising it.
+    """
+
+    def stop(so_far: Progress) -> None:
+        if so_far.checks >= checks or so_far.states >= states or (stop_at_first_bug and so_far.has_found_bug):
+            raise KeyboardInterrupt
+
+    return stop

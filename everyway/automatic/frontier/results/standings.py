@@ -10,8 +10,16 @@ from attrs import evolve
 from everyway.automatic.frontier.checks.cached_checker import normalize_path
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Size, Standing, WiderBound
+from everyway.automatic.frontier.knowledge.bugs import is_bug, may_need_fault, needed_by_run
+from everyway.automatic.frontier.knowledge.doubted import open_doubts
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
+from everyway.automatic.frontier.knowledge.implications import (
+    is_broken,
+    is_held,
+    stated_level,
+    used_by_witness,
+)
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
@@ -38,14 +46,14 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
     held, needs = evidence.held[prop.name], None
     outcome = Outcome.HOLDS if evidence.space.default in held or budgets.checked else Outcome.UNKNOWN
     if prop.kind is PropertyKind.POSSIBLE and held and evidence.space.default not in held:
-        used = sorted(evidence.used_by_witness(prop.name, config) for config in held)
+        used = sorted(used_by_witness(evidence, prop.name, config) for config in held)
         fewest = min((combination(evidence, config) for config in used), key=lambda faults: faults.size)
         needs = fewest if fewest.size else None
         outcome, budgets = Outcome.HOLDS, evolve(budgets, checked=())
     weakest = weakest_at_boundary(evidence, prop.name)
     is_goal_unreached = evidence.space.default in evidence.boundary_notes.get(prop.name, {}).keys() - held
     # A timer may have kept that check from deciding safety. A pass under more faults includes all of its runs.
-    is_covered = prop.kind in SAFETY and evidence.is_held(prop.name, evidence.space.default)
+    is_covered = prop.kind in SAFETY and is_held(evidence, prop.name, evidence.space.default)
     if is_goal_unreached and not is_covered:  # even if a fault leads to the goal
         outcome, budgets = Outcome.UNKNOWN, evolve(budgets, checked=())
     if any(one.is_mistake for one in breaks):
@@ -91,10 +99,10 @@ def _doubts(evidence: Evidence, prop: Property) -> tuple[tuple[Combination, str]
     fewest: dict[str, Combination] = {}
     for config in sorted(notes, key=lambda config: (_distance(evidence, config), config[::-1])):
         note = notes[config]
-        if note.waits not in (Waits.UNFOLLOWED, Waits.STARVED) or evidence.is_broken(prop.name, config):
+        if note.waits not in (Waits.UNFOLLOWED, Waits.STARVED) or is_broken(evidence, prop.name, config):
             continue
         is_beyond_cell = not (
-            evidence.space.has_at_most_one_fault(config) or evidence.is_held(prop.name, config)
+            evidence.space.has_at_most_one_fault(config) or is_held(evidence, prop.name, config)
         )
         if note.is_partial or (is_beyond_cell and note.why != TOO_MANY_WAITS):
             fewest.setdefault(note.why, combination(evidence, config))
@@ -103,7 +111,7 @@ def _doubts(evidence: Evidence, prop: Property) -> tuple[tuple[Combination, str]
 
 def _wider_bound(evidence: Evidence, extent: Extent, name: str) -> WiderBound | None:
     level = evidence.bounding.rises
-    if evidence.stated_level >= level or evidence.properties[name].kind is PropertyKind.POSSIBLE:
+    if stated_level(evidence) >= level or evidence.properties[name].kind is PropertyKind.POSSIBLE:
         return None
     budgets = extent.at_level(level).survival(name, evidence.space.default)
     kinds = [axis.name for axis in evidence.axes if axis.is_fault]
@@ -117,7 +125,7 @@ def _wider_bound(evidence: Evidence, extent: Extent, name: str) -> WiderBound | 
 def _further_stall(evidence: Evidence, name: str) -> Break | None:
     if (config := first_doubt(evidence, name)) is None:
         return None
-    doubt = evidence.open_doubts(name)[config]
+    doubt = open_doubts(evidence, name)[config]
     if doubt.waits is not Waits.GROWING or LastingFaults.of(evidence.check.system, doubt.loop_states):
         return None
     return _undecided_run(evidence, config, doubt)
@@ -125,7 +133,7 @@ def _further_stall(evidence: Evidence, name: str) -> Break | None:
 
 def _stalls(evidence: Evidence, name: str) -> dict[str, int]:
     fewest: dict[str, int] = {}
-    for config, doubt in sorted(evidence.open_doubts(name).items()):
+    for config, doubt in sorted(open_doubts(evidence, name).items()):
         found = combination(evidence, config)
         for kind, count in found.faults.items():
             if found == Combination(only(kind, count)) and count < ANY and not needs_copies(doubt):
@@ -150,7 +158,7 @@ def _sizes(evidence: Evidence, extent: Extent, prop: Property) -> tuple[Size, ..
 
 
 def _despite_restarts(evidence: Evidence, name: str) -> tuple[int, bool] | None:
-    for config in sorted(evidence.needed(name, one)[0] for one in evidence.violations[name]):
+    for config in sorted(needed_by_run(evidence, name, one)[0] for one in evidence.violations[name]):
         count = evidence.space.level("restarts", config)
         if combination(evidence, config) == Combination(only("restarts", count)):
             return count, evidence.space.is_within_assumptions(name, config)
@@ -168,7 +176,7 @@ def conclude_standings(
         waits = Waits.ENDED if is_broken_as_given else standing.waits
         verdicts.append(Verdict(prop, standing.outcome, why=standing.why, waits=waits))
         if (config := first_doubt(evidence, prop.name)) is not None:
-            doubts[prop.name] = evidence.open_doubts(prop.name)[config]
+            doubts[prop.name] = open_doubts(evidence, prop.name)[config]
     goal_needs_more = any(standing.needs is not None for standing in standings)
     conclusion = conclude(
         evidence.check, verdicts, findings, doubts=doubts, probe=probe, goal_needs_more=goal_needs_more
@@ -188,9 +196,9 @@ def first_doubt(evidence: Evidence, name: str) -> Configuration | None:
     space = evidence.space
     configs = [
         config
-        for config in evidence.open_doubts(name)
+        for config in open_doubts(evidence, name)
         if space.is_within_assumptions(name, config)
-        if not (space.is_lowered(config) and evidence.is_held(name, space.restored(config)))
+        if not (space.is_lowered(config) and is_held(evidence, name, space.restored(config)))
     ]
     return min(configs, key=lambda config: (_distance(evidence, config), config[::-1]), default=None)
 
@@ -204,7 +212,7 @@ def _starved_timer(evidence: Evidence, standing: Standing) -> Break | None:
     name, space = standing.property.name, evidence.space
     notes = evidence.boundary_notes.get(name, {})
     for config in sorted(filter(space.has_at_most_one_fault, notes), key=lambda one: (sum(one), one[::-1])):
-        is_decided = evidence.is_held(name, config) or evidence.is_broken(name, config)
+        is_decided = is_held(evidence, name, config) or is_broken(evidence, name, config)
         if (
             notes[config].waits is Waits.STARVED
             and space.is_within_assumptions(name, config)
@@ -249,7 +257,7 @@ def with_repairs(climb: Climb, standing: Standing) -> Standing:
             if evidence.space.has_default_parameters(config)
             if 0 < evidence.space.level("crashes", config) <= evidence.space.level("restarts", config)
             if _allows_other_faults(
-                evidence, prop.name, combination(evidence, evidence.needed(prop.name, config)[0])
+                evidence, prop.name, combination(evidence, needed_by_run(evidence, prop.name, config)[0])
             )
         ]
         if has_dead_node and restarted:
@@ -288,16 +296,16 @@ def minimal_violations(climb: Climb, prop: Property) -> Iterator[Configuration]:
     A violation that needs a parameter below its default, such as fewer retries, is not reported.
     """
     evidence = climb.evidence
-    is_pending = prop.kind is PropertyKind.POSSIBLE and evidence.may_need_fault(prop.name)
+    is_pending = prop.kind is PropertyKind.POSSIBLE and may_need_fault(evidence, prop.name)
     if is_pending and climb.ended_by is not Ending.INTERRUPT:
         return
     best: dict[Configuration, Configuration] = {}
     for config in evidence.violations[prop.name]:
-        if evidence.is_held(prop.name, evidence.space.restored(config)):
+        if is_held(evidence, prop.name, evidence.space.restored(config)):
             continue
         more = tuple(
             level if axis.is_fault else max(level, axis.usual)
-            for level, axis in zip(evidence.needed(prop.name, config)[0], evidence.axes, strict=True)
+            for level, axis in zip(needed_by_run(evidence, prop.name, config)[0], evidence.axes, strict=True)
         )
         if more not in best or _distance(evidence, config) < _distance(evidence, best[more]):
             best[more] = config
@@ -311,10 +319,10 @@ def _distance(evidence: Evidence, config: Configuration) -> int:
 
 
 def _break(evidence: Evidence, prop: Property, config: Configuration) -> Break:
-    needed, violation = evidence.needed(prop.name, config)
+    needed, violation = needed_by_run(evidence, prop.name, config)
     check, verdict = _as_single_check(evidence, needed, violation)
     verdict = evolve(verdict, why=evidence.remarks.get((prop.name, config), ""))
-    found = Break(combination(evidence, needed), check, verdict, evidence.is_bug(prop.name, config))
+    found = Break(combination(evidence, needed), check, verdict, is_bug(evidence, prop.name, config))
     return _with_fewest_copies(evidence, found)
 
 

@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Ending
+from everyway.automatic.frontier.knowledge.doubted import rests_on_boundary
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import (
+    has_stalled,
+    is_broken,
+    is_held,
+    open_promises,
+    unused_faults,
+)
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
 from everyway.explorer.growth.parts import Growth
@@ -36,10 +44,12 @@ def _limit_reached(climb: Climb, config: Configuration) -> str:
         if config in notes and config not in climb.evidence.held[name]:
             return f"for '{name}', {notes[config].why}"
     for name in climb.evidence.properties:
-        if climb.evidence.has_stalled(name, config) and not climb.evidence.is_held(name, config):
+        if has_stalled(climb.evidence, name, config) and not is_held(climb.evidence, name, config):
             return f"not searched for '{name}', which may already be broken"
     evidence = climb.evidence
-    is_broken_at_start = any(evidence.is_broken(name, evidence.space.default) for name in evidence.properties)
+    is_broken_at_start = any(
+        is_broken(evidence, name, evidence.space.default) for name in evidence.properties
+    )
     has_given_faults = any(axis.is_fault and axis.usual for axis in evidence.axes)
     if has_given_faults and is_broken_at_start:
         return "every check also had the given faults"
@@ -64,7 +74,7 @@ def _smaller_instance(evidence: Evidence, config: Configuration) -> str:
     """Name the largest instance with one parameter lowered in which the open promises hold; empty if there is none."""
     names = [
         name
-        for name in evidence.open_promises(config)
+        for name in open_promises(evidence, config)
         if evidence.properties[name].kind is not PropertyKind.POSSIBLE
     ]
     for position, axis in enumerate(evidence.axes):
@@ -72,8 +82,8 @@ def _smaller_instance(evidence: Evidence, config: Configuration) -> str:
             continue
         for level in reversed(range(axis.least, axis.usual)):
             smaller = moved(config, position, level - axis.usual)
-            has_struck = smaller in evidence.complete and not evidence.unused_faults(smaller)
-            if has_struck and axis.value(level) and all(evidence.is_held(name, smaller) for name in names):
+            has_struck = smaller in evidence.complete and not unused_faults(evidence, smaller)
+            if has_struck and axis.value(level) and all(is_held(evidence, name, smaller) for name in names):
                 return f"; holds with {axis.name.lstrip('_').replace('_', ' ')} = {axis.value(level)}"
     return ""
 
@@ -100,14 +110,14 @@ def skipped_faults(evidence: Evidence) -> tuple[str, ...]:
         is_refused = single in evidence.refusals or (
             evidence.undeclared is not None and space.level("crashes", single)
         )
-        if evidence.open_promises(single) and not is_refused:
+        if open_promises(evidence, single) and not is_refused:
             skipped.append(axis.name)
     return tuple(skipped)
 
 
 def weakest_at_boundary(evidence: Evidence, name: str) -> Verdict | None:
     """Return the verdict on a promise that knows least about the waits beyond the boundary; None if all waits end."""
-    if not evidence.rests_on_boundary(name):
+    if not rests_on_boundary(evidence, name):
         return None
     notes, held, default = evidence.boundary_notes[name], evidence.held[name], evidence.space.default
     if default in notes and default not in held:

@@ -5,6 +5,12 @@ from __future__ import annotations
 from attrs import evolve
 
 from everyway.automatic.frontier.knowledge.bounding import RISES, UNBOUNDED
+from everyway.automatic.frontier.knowledge.implications import (
+    bounded_passes,
+    is_held,
+    open_promises,
+    stated_level,
+)
 from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState
 from everyway.automatic.frontier.space.axes import ANY
@@ -68,7 +74,7 @@ def raise_far(state: PlanState) -> Batches:
     evidence, default = state.evidence, state.space.default
     progress = {name for name, prop in evidence.properties.items() if prop.kind in REPAIRABLE}
     for rises in FAR_RISES:
-        if evidence.bounding.is_endless(default) and progress & evidence.open_promises(default, rises):
+        if evidence.bounding.is_endless(default) and progress & open_promises(evidence, default, rises):
             yield [Request(default, state.cell_work / 2, rises=rises)]
 
 
@@ -90,17 +96,17 @@ def _raise_all(state: PlanState) -> Batches:
 
 def _raise_to(state: PlanState, rises: int, work: float) -> Batches:
     evidence, bounding = state.evidence, state.evidence.bounding
-    if rises <= bounding.rises or not evidence.bounded_passes():
+    if rises <= bounding.rises or not bounded_passes(evidence):
         return
     # The largest check comes first. If it passes it covers many others, and if it fails the level stays.
     for config in sorted(
-        evidence.bounded_passes(), key=lambda one: (evidence.sizes.get(one, 0), one), reverse=True
+        bounded_passes(evidence), key=lambda one: (evidence.sizes.get(one, 0), one), reverse=True
     ):
         is_reduced = config in state.history.reduced_within_bound
         yield [Request(config, work, Method.REDUCED if is_reduced else Method.EXPLICIT, rises=rises)]
-        if evidence.bounded_passes().get(config, UNBOUNDED) < rises:
+        if bounded_passes(evidence).get(config, UNBOUNDED) < rises:
             return
-    if evidence.stated_level >= rises:
+    if stated_level(evidence) >= rises:
         bounding.rises = rises
 
 
@@ -110,7 +116,7 @@ def _raise_cells(state: PlanState) -> Batches:
     survived = [
         config
         for config in (space.alone(axis, ANY) for axis in state.faults)
-        if any(evidence.is_held(name, config) for name in evidence.properties)
+        if any(is_held(evidence, name, config) for name in evidence.properties)
         # For an explicit search, any number of duplicates has infinitely many states.
         if not (state.history.reduced_within_bound and space.level("duplicates", config) == ANY)
     ]
@@ -144,13 +150,13 @@ def _lift(state: PlanState) -> Batches:
     """
     evidence, highest = state.evidence, RISES[-1]
     continued = {one.config for one in state.history.started if one.is_continued and not one.is_deep}
-    configs = {*evidence.bounding.endless, *evidence.bounded_passes()}
+    configs = {*evidence.bounding.endless, *bounded_passes(evidence)}
     for config in sorted(configs, key=lambda config: (sum(config), config)):
-        if not evidence.open_promises(config, UNBOUNDED):
+        if not open_promises(evidence, config, UNBOUNDED):
             continue
         yield [Request(config, state.cell_work / EXPECTED_GROWTH, rises=highest)]
-        if evidence.open_promises(config, highest) or config in continued:
+        if open_promises(evidence, config, highest) or config in continued:
             return
         yield [Request(config, state.cell_work, is_deep=True)]
-        if config in evidence.bounded_passes() or evidence.open_promises(config, UNBOUNDED):
+        if config in bounded_passes(evidence) or open_promises(evidence, config, UNBOUNDED):
             return

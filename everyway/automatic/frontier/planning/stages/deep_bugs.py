@@ -6,7 +6,9 @@ import math
 
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
+from everyway.automatic.frontier.knowledge.bugs import has_found_bug
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import is_implied
 from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import BATCH_SIZE, PlanState
 from everyway.automatic.frontier.space.novelty_bounds import Bounds, choose_bounds
@@ -70,7 +72,7 @@ def _attempts(state: PlanState, count: int, work: float) -> Batches:
     state.novelty = schedule
     state.schedule_seed += 1
     end = state.budget.used + count * work
-    while not (state.evidence.has_found_bug or schedule.is_finished):
+    while not (has_found_bug(state.evidence) or schedule.is_finished):
         size = min(BATCH_SIZE, round((end - state.budget.used) / work))
         if size <= 0:
             return
@@ -81,14 +83,14 @@ def _next_schedule(state: PlanState, work: float) -> Schedule | None:
     """Return the schedule of the next novelty search; None if there is nothing for it to find."""
     evidence = state.evidence
     names = [name for name, prop in evidence.properties.items() if prop.kind in SAFETY]
-    if evidence.is_timed or evidence.has_found_bug or not names:
+    if evidence.is_timed or has_found_bug(evidence) or not names:
         return None
     return Schedule(choose_bounds(evidence.check.system, evidence.axes, names), state.schedule_seed, work)
 
 
 def _requests_from(evidence: Evidence, schedule: Schedule, count: int) -> list[Request]:
     def is_decided(bounds: Bounds) -> bool:
-        return all(evidence.is_implied(name, bounds.levels, UNBOUNDED) for name in bounds.properties)
+        return all(is_implied(evidence, name, bounds.levels, UNBOUNDED) for name in bounds.properties)
 
     attempts = [schedule.next(is_decided=is_decided) for _ in range(count)]
     return [Request(attempt.bounds.levels, attempt.work, attempt=attempt) for attempt in attempts if attempt]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 
 from everyway.automatic.frontier.checks.work import work_of
+from everyway.automatic.frontier.knowledge.implications import is_held, open_promises
 from everyway.automatic.frontier.planning.requests import Batches
 from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState, explicit
 from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
@@ -34,10 +35,10 @@ def _exceed_assumptions(state: PlanState) -> Batches:
         level = space.level(axis.name, cell)
         above = space.alone(axis, level + 1)
         if cell == space.alone(axis, level) and any(
-            evidence.is_held(name, cell)
+            is_held(evidence, name, cell)
             and space.is_within_assumptions(name, cell)
             and not space.is_within_assumptions(name, above)
-            for name in evidence.open_promises(above)
+            for name in open_promises(evidence, above)
         ):
             yield explicit([above], state.cell_work / 2)
 

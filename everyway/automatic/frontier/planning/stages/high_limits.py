@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import open_promises
 from everyway.automatic.frontier.planning.requests import Batches, History, Request
 from everyway.automatic.frontier.space.configurations import Configuration
 
@@ -30,7 +31,7 @@ def search_without_bound(
         return
     yield from ([Request(cell, cell_work, is_deep=True)] for cell in cells)
     bounding.restrict_to(
-        [cell for cell in cells if cell not in history.finite and evidence.open_promises(cell)]
+        [cell for cell in cells if cell not in history.finite and open_promises(evidence, cell)]
     )
 
 

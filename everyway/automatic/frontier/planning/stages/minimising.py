@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from attrs import evolve
 
+from everyway.automatic.frontier.knowledge.implications import breaks_beyond_bound
 from everyway.automatic.frontier.planning.requests import Request
 from everyway.automatic.frontier.planning.state import CELL_WORK, MIN_SLICE_WORK, PlanState, explicit
 from everyway.automatic.frontier.space.configurations import Configuration
@@ -22,7 +23,7 @@ def simplifications(state: PlanState, config: Configuration, *, is_shrunk: bool)
     cells = list(filter(space.is_in_table, simpler)) if space.is_in_table(config) else []
     sampled = [other for other in (*simpler, config) if is_sampled(state, other) or not is_shrunk]
     requests = [*map(Request.sample, sampled), *explicit(cells, MIN_SLICE_WORK)]
-    if state.evidence.breaks_beyond_bound(config):  # the fault may only have made the counter rise sooner
+    if breaks_beyond_bound(state.evidence, config):  # the fault may only have made the counter rise sooner
         requests += [evolve(Request.sample(other), is_deep=True) for other in cells if other in sampled]
     return requests
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import is_implied
 from everyway.automatic.frontier.planning.requests import SAMPLE_WORK, Batches, Request
 from everyway.automatic.frontier.planning.state import PlanState
 from everyway.automatic.frontier.space.axes import ANY, Axis
@@ -101,7 +102,7 @@ def choose_targets(evidence: Evidence, config: Configuration) -> list[Bounds]:
         for bounds in within_assumptions(
             system, evidence.axes, _wanted_levels(evidence, name, config), [name]
         ):
-            if not evidence.is_implied(name, bounds.levels, UNBOUNDED):
+            if not is_implied(evidence, name, bounds.levels, UNBOUNDED):
                 names_by_levels.setdefault(bounds.levels, set()).add(name)
     return [Bounds(levels, frozenset(names)) for levels, names in names_by_levels.items()]
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from attrs import evolve
 
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import open_promises
 from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import (
     CELL_WORK,
@@ -67,4 +68,4 @@ def _within_bound(state: PlanState, configs: Iterable[Configuration], rises: flo
 
 def lacks_safety(evidence: Evidence, config: Configuration, rises: float = 0) -> bool:
     """Return whether some safety promise is undecided in a configuration, up to some level of the bound."""
-    return any(evidence.properties[name].kind in SAFETY for name in evidence.open_promises(config, rises))
+    return any(evidence.properties[name].kind in SAFETY for name in open_promises(evidence, config, rises))

@@ -9,6 +9,12 @@ from functools import partial
 from attrs import evolve
 
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import (
+    may_withhold,
+    open_promises,
+    raise_had_no_effect,
+    unused_faults,
+)
 from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import (
     BATCH_SIZE,
@@ -61,7 +67,7 @@ def sample_pairs(state: PlanState) -> Batches:
 
 def sample_two_copies(state: PlanState) -> Batches:
     """Sample each cell with a second copy of a retry in flight."""
-    if state.evidence.may_withhold(state.space.default):
+    if may_withhold(state.evidence, state.space.default):
         configs = map(state.space.with_more_copies, [*state.table, *(state.goals or ())])
         yield from state.as_side_work([state.samples(configs)])
 
@@ -81,11 +87,11 @@ def sample_more_copies(state: PlanState) -> Batches:
 
 
 def _may_add_copies(evidence: Evidence, config: Configuration) -> bool:
-    if not evidence.may_withhold(config) or is_unlimited(config) or evidence.space.is_lowered(config):
+    if not may_withhold(evidence, config) or is_unlimited(config) or evidence.space.is_lowered(config):
         return False
     if evidence.space.copies(config) is None:
         return True
-    return config in evidence.complete and not evidence.raise_had_no_effect(config)
+    return config in evidence.complete and not raise_had_no_effect(evidence, config)
 
 
 def follow_long_runs(state: PlanState) -> Batches:
@@ -143,7 +149,7 @@ def is_sampled(state: PlanState, config: Configuration) -> bool:
 def _rank(evidence: Evidence, config: Configuration) -> float:
     """Return a sort key for samples. Each raised level makes a bug rarer, and outside the assumptions is none."""
     space = evidence.space
-    may_have_bug = any(space.is_within_assumptions(name, config) for name in evidence.open_promises(config))
+    may_have_bug = any(space.is_within_assumptions(name, config) for name in open_promises(evidence, config))
     rank = space.raises(config) + space.lowerings(config) / 2
     if not space.has_default_parameters(config):
         rank += 0.5  # the results of the handlers are not cached
@@ -152,6 +158,6 @@ def _rank(evidence: Evidence, config: Configuration) -> float:
 
 def _successors(evidence: Evidence, config: Configuration) -> Iterable[Configuration]:
     """Return what to sample after a configuration. A fault that did not occur may need larger parameters."""
-    if not evidence.raise_had_no_effect(config):
+    if not raise_had_no_effect(evidence, config):
         return evidence.space.successors(config, is_cut=config in evidence.cut)
-    return evidence.space.larger_parameters(config) if evidence.unused_faults(config) else ()
+    return evidence.space.larger_parameters(config) if unused_faults(evidence, config) else ()

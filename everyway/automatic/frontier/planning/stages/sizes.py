@@ -5,9 +5,11 @@ from __future__ import annotations
 import itertools
 import math
 from collections.abc import Iterable, Sequence
+from functools import partial
 
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import is_held, open_promises
 from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import PlanState, explicit
 from everyway.automatic.frontier.space.axes import Axis
@@ -80,13 +82,13 @@ def _has_grown(state: PlanState, axis: Axis, by: int) -> bool:
     evidence, config, lower = state.evidence, state.raised(axis, by), state.raised(axis, by - 1)
     names = [name for name, prop in evidence.properties.items() if not is_implicit(prop)]
     is_same = config in evidence.complete and evidence.sizes[config] == evidence.sizes.get(lower)
-    return not is_same and any(evidence.is_held(name, config) for name in names)
+    return not is_same and any(is_held(evidence, name, config) for name in names)
 
 
 def retry_each(state: PlanState) -> Batches:
     """Give each parameter a complete check at its next value, for the bugs that no sample meets."""
     larger = list(state.space.larger_parameters(state.space.default))
-    yield state.reduced(filter(state.evidence.open_promises, larger), state.reduced_work())
+    yield state.reduced(filter(partial(open_promises, state.evidence), larger), state.reduced_work())
     yield explicit(larger, state.cell_work)
 
 
@@ -122,7 +124,7 @@ def complete_samples(state: PlanState, *, only_table: bool = False) -> Batches:
     if only_table:
         near = list(filter(space.is_in_table, near))
     for config in sorted(near, key=lambda config: (evidence.sizes[config], config)):
-        if any(space.is_within_assumptions(name, config) for name in evidence.open_promises(config)):
+        if any(space.is_within_assumptions(name, config) for name in open_promises(evidence, config)):
             yield [Request(config, state.scale * SMALL_WORK)]
 
 
@@ -150,7 +152,7 @@ def _may_complete(evidence: Evidence, config: Configuration, singles: Iterable[C
 def _novelty(state: PlanState, config: Configuration, work: float) -> list[Request]:
     evidence = state.evidence
     names = sorted(
-        name for name in evidence.open_promises(config) if evidence.properties[name].kind in SAFETY
+        name for name in open_promises(evidence, config) if evidence.properties[name].kind in SAFETY
     )
     if evidence.is_timed or not names:
         return []

@@ -9,7 +9,9 @@ from functools import partial
 
 from everyway.automatic.frontier.checks.work import work_of
 from everyway.automatic.frontier.knowledge.bounding import RISES, UNBOUNDED
+from everyway.automatic.frontier.knowledge.doubted import unfollowed_promises
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.implications import has_many_states, open_promises
 from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import (
     EXPECTED_GROWTH,
@@ -65,7 +67,7 @@ def fill(state: PlanState) -> Batches:
             undecided = [cell for cell in cells if lacks_safety(evidence, cell)]
             yield [Request(cell, state.cell_work, omits_progress=True) for cell in undecided]
         yield explicit(cells, state.cell_work)
-        yield state.reduced(filter(evidence.open_promises, cells), limit)
+        yield state.reduced(filter(partial(open_promises, evidence), cells), limit)
         if space.default in cells:
             yield _retries(state, [space.default])
     yield state.reduced([space.alone(axis, ANY) for axis in state.faults], limit)
@@ -122,7 +124,7 @@ def _lower_bound(state: PlanState) -> Batches:
         yield from reduce_open_cells(state, rises)
         for cell in filter(bounding.is_endless, sorted(state.table, key=sum)):
             has_work = not state.is_quick or state.budget.used < end
-            if evidence.open_promises(cell) or evidence.unfollowed_promises(cell):
+            if open_promises(evidence, cell) or unfollowed_promises(evidence, cell):
                 yield [Request(cell, state.cell_work, rises=rises, omits_progress=not has_work)]
 
 
@@ -131,14 +133,14 @@ def _refute_after_one_rise(state: PlanState) -> Batches:
     evidence = state.evidence
     end = state.budget.used + (state.cell_work if state.is_quick else state.scale * VERDICT_WORK)
     for cell in filter(evidence.bounding.is_endless, sorted(state.table, key=sum)):
-        names = evidence.open_promises(cell) | evidence.unfollowed_promises(cell)
+        names = open_promises(evidence, cell) | unfollowed_promises(evidence, cell)
         if state.budget.used < end and any(evidence.properties[name].kind in REPAIRABLE for name in names):
             yield [Request(cell, state.cell_work, rises=1, ignores_passes=True)]
 
 
 def _lower_parameters(state: PlanState) -> Batches:
     """Try each open single fault with one parameter lowered: from 1 upwards, until that is too large."""
-    cells = list(filter(state.evidence.open_promises, state.singles))
+    cells = list(filter(partial(open_promises, state.evidence), state.singles))
     for position, axis in enumerate(state.space.axes):
         if axis.kind not in ("wider", "size"):
             continue
@@ -162,9 +164,12 @@ def retry(state: PlanState) -> Batches:
         yield [Request.sample(config, state.scale * WIDE_SAMPLE_SCALE) for config in undecided]
         if state.avoids_long_checks:
             continue
-        yield state.reduced(filter(state.evidence.open_promises, cells), state.reduced_work(VERDICT_WORK))
+        yield state.reduced(
+            filter(partial(open_promises, state.evidence), cells), state.reduced_work(VERDICT_WORK)
+        )
         yield explicit(
-            filter(state.evidence.open_promises, cells) if state.is_quick else cells, state.cell_work
+            filter(partial(open_promises, state.evidence), cells) if state.is_quick else cells,
+            state.cell_work,
         )
         yield _retries(state, cells)
         yield _symbolic(state, cells)
@@ -187,7 +192,7 @@ def _long_work(state: PlanState) -> float:
 
 
 def _symbolic(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
-    large = filter(state.evidence.has_many_states, configs)
+    large = filter(partial(has_many_states, state.evidence), configs)
     return [Request(config, state.cell_work, Method.SYMBOLIC) for config in large]
 
 
@@ -195,12 +200,12 @@ def needs_samples(state: PlanState, config: Configuration) -> bool:
     """Return whether a cell is undecided, or so large that only the reduced search has finished it in the bound."""
     evidence = state.evidence
     is_large = bool(state.history.reduced_within_bound) and config not in evidence.complete
-    return bool(evidence.open_promises(config, UNBOUNDED if is_large else 0))
+    return bool(open_promises(evidence, config, UNBOUNDED if is_large else 0))
 
 
 def _lacks_only_safety(evidence: Evidence, config: Configuration) -> bool:
     """Return whether a reduced search could spare the explicit one."""
-    kinds = {evidence.properties[name].kind for name in evidence.open_promises(config)}
+    kinds = {evidence.properties[name].kind for name in open_promises(evidence, config)}
     return bool(kinds) and kinds.isdisjoint(REPAIRABLE)
 
 

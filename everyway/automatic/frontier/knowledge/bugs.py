@@ -1,0 +1,78 @@
+"""Which violations are bugs: those within the model's assumptions, and at its default parameters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from everyway.automatic.frontier.space.configurations import (
+    Configuration,
+)
+from everyway.automatic.frontier.space.inference import is_about_dead_nodes
+from everyway.explorer.verdict import Verdict
+from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.transition_system import fault_assumptions
+
+from .evidence import Evidence
+from .implications import is_held, is_implied
+
+
+def needed_by_run(evidence: Evidence, name: str, config: Configuration) -> tuple[Configuration, Verdict]:
+    """For a violation in a configuration, return the configuration that its run needs, and the run there."""
+    lowered = evidence.lowered.get((name, config))
+    return (config, evidence.violations[name][config]) if lowered is None else lowered[:2]
+
+
+def is_bug(evidence: Evidence, name: str, config: Configuration) -> bool:
+    """Return whether the violation of a promise in a configuration needs no faults beyond the assumptions."""
+    if evidence.properties[name].kind is PropertyKind.POSSIBLE and name not in evidence.reading_budgets:
+        return True  # fewer faults do not reach the goal either
+    faults = evidence.space.subject(needed_by_run(evidence, name, config)[0])[1]
+    assumptions = fault_assumptions(evidence.check.system)
+    if evidence.relies_on_restarts(name):
+        assumptions = [one for one in assumptions if not is_about_dead_nodes(one, evidence.properties[name])]
+    return faults is None or all(one.allows(name, faults) for one in assumptions)
+
+
+def _bugs(evidence: Evidence) -> Iterator[tuple[str, Configuration]]:
+    for name, violations in evidence.violations.items():
+        yield from ((name, one) for one in violations if is_bug(evidence, name, one))
+
+
+def has_found_bug(evidence: Evidence) -> bool:
+    """Return whether a promise has a bug, and is not known to hold with the default parameters."""
+    for name, config in _bugs(evidence):
+        restored = evidence.space.restored(config)
+        if restored == config or (restored in evidence.sizes and not is_held(evidence, name, restored)):
+            return True
+    return False
+
+
+def has_confirmed_bug(evidence: Evidence, *, are_faults_tried: bool) -> bool:
+    """Return whether a bug needs no lowered parameter, so that no later result can withdraw it.
+
+    A ``possible`` promise that is never satisfied counts only after the faults were tried, as it may need one.
+    """
+    return any(
+        not evidence.space.is_lowered(config)
+        and (are_faults_tried or evidence.properties[name].kind is not PropertyKind.POSSIBLE)
+        for name, config in _bugs(evidence)
+    )
+
+
+def may_need_fault(evidence: Evidence, name: str) -> bool:
+    """Return whether a ``possible`` promise is still undecided under some single fault."""
+    excluded = ("crashes", "restarts") if evidence.undeclared is not None else ()
+    axes = [axis for axis in evidence.axes if axis.is_fault and axis.name not in excluded]
+    singles = (evidence.space.alone(axis, min(axis.usual + 1, len(axis.values) - 1)) for axis in axes)
+    return not all(is_implied(evidence, name, config) for config in singles)
+
+
+def has_confirmed_run(evidence: Evidence) -> bool:
+    """Return whether some violation has a run, and no later result can withdraw one.
+
+    That can happen to a goal that is not reached yet, and to a run that needs a lowered parameter.
+    """
+    found = [item for violations in evidence.violations.values() for item in violations.items()]
+    return bool(found) and not any(
+        violation.path is None or evidence.space.is_lowered(config) for config, violation in found
+    )
