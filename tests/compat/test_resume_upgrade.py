@@ -10,7 +10,7 @@ import pytest
 from releases import INPUTS, RELEASES, extract, read_json, since
 
 from everyway import Limits, Outcome, check, climb
-from everyway.automatic.frontier import climb as climbing
+from everyway.automatic.frontier.results.progress import stop_after
 from everyway.automatic.frontier.space.axes import axes_of
 from everyway.automatic.frontier.storage.check_key import CheckKey
 from everyway.automatic.frontier.storage.journal import Journal, check_to_resume
@@ -258,7 +258,7 @@ def test_a_checkpoint_keeps_its_staggered_timeouts_however_often_it_continues(ev
 def test_a_journal_keeps_its_staggered_timeouts(stored):
     folder = stored("0.7/2pc-climb")
     options = {"deadlock": False, "workers": 1, "checkpoints": folder, "resumes": True}
-    found = climb(TwoPhaseCommit, "agreement", on_progress=climbing.stop_after(1, 10**9), **options)
+    found = climb(TwoPhaseCommit, "agreement", on_progress=stop_after(1, 10**9), **options)
     assert found.check.system.timeouts.value == "staggered"
     assert not (folder / "restarted").exists()
 
@@ -289,7 +289,7 @@ def upgrade(monkeypatch):
 
 @pytest.mark.slow
 def test_a_change_of_everyways_source_alone_stops_nothing(tmp_path, upgrade, monkeypatch):
-    options = {"workers": 1, "checkpoints": tmp_path / "climb", "on_progress": climbing.stop_after(3, 10**9)}
+    options = {"workers": 1, "checkpoints": tmp_path / "climb", "on_progress": stop_after(3, 10**9)}
     climb(TwoPhaseCommit(1), **options)
     commit(tmp_path / "search", 100)
     upgrade()

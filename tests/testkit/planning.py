@@ -2,14 +2,15 @@
 
 import sys
 
-from everyway.automatic.frontier import climb
+from everyway.automatic.frontier import agenda, dispatcher
 from everyway.automatic.frontier.planning import plan
 
 
 def set_limits(monkeypatch, **values):
     """Replace some constants in each module of the plan that uses them."""
     modules = [
-        climb,
+        agenda,
+        dispatcher,
         *(module for name, module in list(sys.modules.items()) if name.startswith(plan.__package__)),
     ]
     for name, value in values.items():

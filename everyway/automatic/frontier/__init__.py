@@ -9,6 +9,9 @@ Each part imports only those above it. ``docs/internals/planner.md`` says where 
 - ``storage/``: the journal, from which a search is resumed.
 - ``frontier.py``: the read-only result.
 - ``head_start.py``: gives idle workers the checks of a later stage.
+- ``ending.py``: the limits on time and work.
+- ``agenda.py``: the waiting requests, and those that a result calls for.
+- ``dispatcher.py``: submits them, and takes their results in order.
 - ``climb.py``: the main loop, which connects the parts above.
 - ``fair_repairs.py``: repeats it with fair restarts and heals, for the promises that fail without these.
 - ``results/``: builds that result, and the progress of a running search. Reports see only these two values.

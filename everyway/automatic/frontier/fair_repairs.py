@@ -51,14 +51,14 @@ def search_with_repairs(
             evidence.template, has_fair_repairs=True, excluded=frozenset(evidence.properties.keys() - names)
         ),
         faults,
-        within=first.seconds_left,
+        within=first.limits.seconds_left,
         work=min(max(first.budget.used, MIN_WORK), MAX_WORK),
         stop_at_bug=True,
+        is_quick=True,
         max_memory=max_memory,
         executor=executor,
         on_progress=lambda _: on_progress(first),
     )
-    second.plan.state.is_quick = True
     second.budget.share_moves(first.budget)
     second.evidence.bounding = evidence.bounding.for_another_search()
     # The waits of the other cells could take the whole budget. The first search follows them, unless a bug ends it.

@@ -49,7 +49,7 @@ def test_repeated_passes_count_as_work_but_end_only_a_search_that_has_a_bug():
 
 
 def test_a_bug_of_one_fault_is_announced_before_the_other_samples_end(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.climb.WORK_AFTER_BUG", 0)
+    monkeypatch.setattr("everyway.automatic.frontier.ending.WORK_AFTER_BUG", 0)
     announced = []
 
     def note(search):

@@ -22,6 +22,7 @@ from everyway import (
     recoverable,
     timeout,
 )
+from everyway.automatic.frontier.agenda import Agenda
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.planning import plan
@@ -64,7 +65,7 @@ class Election(Protocol):
 @pytest.fixture
 def only_rounds(monkeypatch):
     monkeypatch.setattr(plan, "STAGES", [plan.Stage("probes", rounds.sample_early)])
-    monkeypatch.setattr(Climb, "_minimise", lambda *_, **__: None)
+    monkeypatch.setattr(Agenda, "_minimise", lambda *_, **__: None)
 
 
 def search(model, promises=None, **options):

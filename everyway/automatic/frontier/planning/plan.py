@@ -105,8 +105,7 @@ class Plan:
         state = self.state
         budget_scale = state.budget.total / DEFAULT_WORK
         for scale in PASS_SCALES:
-            state.slice *= scale / state.scale
-            state.scale = scale
+            state.begin_pass(scale)
             for stage in filter(self._is_wanted, self.stages):
                 self.stage, state.is_about_table = stage.name, not stage.looks_for
                 self.looks_for = "" if state.has_open_cells else stage.looks_for

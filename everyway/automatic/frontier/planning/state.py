@@ -37,12 +37,15 @@ BATCH_SIZE = 4
 class PlanState:
     """The results and the work so far, and what earlier stages have measured.
 
+    Each field has one writer: this class, or the module that its comment names.
+
     Args:
         evidence: the results so far.
         history: the checks so far.
         budget: the work budget.
         goals: the configurations to decide; None for the usual plan.
         seed: the seed of the novelty search.
+        is_quick: whether to leave out the stages that are not about the table.
     """
 
     def __init__(
@@ -52,6 +55,8 @@ class PlanState:
         budget: WorkBudget,
         goals: Sequence[Configuration] | None,
         seed: int,
+        *,
+        is_quick: bool = False,
     ) -> None:
         self.evidence, self.history, self.budget, self.seed = evidence, history, budget, seed
         self.space = space = evidence.space
@@ -62,23 +67,40 @@ class PlanState:
         """The faults that the verdict is about."""
         self.table = [space.default, *self.cells]
         self.sample_limits = SampleLimits(evidence, history, budget)
-        self.is_quick = False
-        """Set this to leave out the stages that are not about the table."""
+        self.is_quick = is_quick
         self.scale = 1
         """The factor on all limits and beam widths in this pass."""
         self.slice = MIN_SLICE_WORK
+        self.side_work = 0.0
+        """The work that says nothing about the size of the model."""
+
+        # Written by plan.py.
         self.is_about_table = False
         """Whether the current stage fills the table, rather than looking for further bugs."""
+
+        # Written by stages/samples.py.
         self.is_large = False
         """Whether the model has too many states for a sample even without faults."""
-        self.table_work = self.side_work = 0.0
-        """The work up to the first try at each cell: the part that measures the size of the model, and the rest."""
-        self.has_sampled_single_faults = self.has_sampled_all = self.has_searched_deep = False
+        self.has_sampled_single_faults = False
+        self.has_sampled_all = False
+
+        # Written by stages/rounds.py.
         self.has_sampled_rounds = False
+
+        # Written by stages/table.py.
+        self.table_work = 0.0
+        """The work up to the first try at each cell, without ``side_work``."""
+
+        # Written by stages/sizes.py.
         self.has_tried_faults = False
         """Whether the stages with the default parameters are over, so that a goal which is not reached is a bug."""
-        self.novelty, self.schedule_seed = Schedule({}), seed << 8
-        """The schedule of the current novelty search, and the seed of the next."""
+
+        # Written by stages/deep_bugs.py.
+        self.has_searched_deep = False
+        self.novelty = Schedule({})
+        """The schedule of the current novelty search."""
+        self.schedule_seed = seed << 8
+        """The seed of the next."""
 
     # Work.
 
@@ -104,6 +126,15 @@ class PlanState:
     def set_slice(self, work: float) -> None:
         """Set the slice from the work that some cheap checks have taken."""
         self.slice = min(max(work, MIN_SLICE_WORK), MAX_SLICE_WORK)
+
+    def begin_pass(self, scale: int) -> None:
+        """Scale all limits for the next pass of the plan."""
+        self.slice *= scale / self.scale
+        self.scale = scale
+
+    def add_side_work(self, work: float) -> None:
+        """Count some of the work so far as ``side_work``."""
+        self.side_work += work
 
     def for_slices(self, slices: float, batches: Batches) -> Batches:
         """Yield batches until they have taken some slices of work."""

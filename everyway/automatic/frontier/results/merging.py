@@ -104,15 +104,15 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
     )
     standings = tuple(with_repairs(climb, standing) for standing in standings)
     notices = [finding.text for finding in findings if not finding.is_assumption]
-    if climb.journal is not None and climb.journal.problem:
-        notices.append(climb.journal.problem)
+    if climb.dispatcher.journal is not None and climb.dispatcher.journal.problem:
+        notices.append(climb.dispatcher.journal.problem)
     is_undecided = any(standing.outcome is Outcome.UNKNOWN for standing in standings)
     return Frontier(
         check,
         standings,
         evidence.checks,
         evidence.states,
-        climb.seconds,
+        climb.limits.seconds,
         climb.ended_by is Ending.DONE,
         climb.ended_by is Ending.INTERRUPT,
         tuple(axis.name for axis in evidence.axes if axis.is_fault),
@@ -122,11 +122,11 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         impossible,
         covered,
         tuple(combination(evidence, config) for config in extent.not_covered()),
-        StopReason.MAX_MEMORY in climb.stopped_by,
-        stuck_call=climb.stuck_call,
+        StopReason.MAX_MEMORY in climb.limits.stopped_by,
+        stuck_call=climb.limits.stuck_call,
         ended_by=climb.ended_by,
         work=climb.budget.used,
-        is_reducible=climb.tasks.removes_dead_messages
+        is_reducible=climb.dispatcher.tasks.removes_dead_messages
         and not evidence.is_timed
         and bool(reducible_networks(evidence.check.system)[0]),
         growth=find_growth(climb, evidence.space.default) if is_undecided else None,
@@ -187,7 +187,11 @@ def _smaller_bound(evidence: Evidence, impossible: Collection[str]) -> Iterator[
 def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | None) -> Check | None:
     """Return the check for promises that saw nothing: under the given faults, or else one of each covered kind."""
     evidence = climb.evidence
-    if climb.ended_by in (None, Ending.INTERRUPT) or climb.stuck_call or not any(evidence.held.values()):
+    if (
+        climb.ended_by in (None, Ending.INTERRUPT)
+        or climb.limits.stuck_call
+        or not any(evidence.held.values())
+    ):
         return None
     check = _bounded(climb)
     system = check.system
@@ -256,7 +260,7 @@ def preview_of(climb: Climb) -> Frontier:
         tuple(standings),
         evidence.checks,
         evidence.states,
-        climb.seconds,
+        climb.limits.seconds,
         False,
         False,
         kinds,

@@ -29,12 +29,12 @@ class Progress:
         self._climb = climb
         self.check, self.axes = climb.evidence.check, climb.evidence.axes
         self.checks, self.states = climb.evidence.checks, climb.evidence.states
-        self.seconds, self.within = climb.seconds, climb.within
+        self.seconds, self.within = climb.limits.seconds, climb.limits.within
         self.stage, self.looks_for = climb.plan.stage, climb.plan.looks_for
         self.has_counterexample, self.has_final_table = climb.has_counterexample, climb.has_final_table
         self.is_quick = climb.plan.state.is_quick
         self.work = climb.budget.used
-        self.stuck_call = climb.stuck_call
+        self.stuck_call = climb.limits.stuck_call
         self.growing = [part.name for part in climb.evidence.bounding.parts]
 
     @property
@@ -91,7 +91,7 @@ class Progress:
 
 def _former_member(climb: Climb, name: str) -> object:
     """Return what ``Climb`` had under a name in release 0.8, from the part that has it now."""
-    for part in (climb, climb.evidence):
+    for part in (climb, climb.limits, climb.dispatcher, climb.evidence):
         if hasattr(part, name):
             return getattr(part, name)
     if name == "has_confirmed_run":

@@ -139,7 +139,7 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
         Ending.INTERRUPT,
     )
     is_unfinished = config in evidence.cut or (climb.ended_by is Ending.INTERRUPT and not evidence.checks)
-    if not (is_exhausted and is_unfinished) or climb.stuck_call:
+    if not (is_exhausted and is_unfinished) or climb.limits.stuck_call:
         return None
     in_search = climb.history.growth.get(config)
     is_hurried = climb.ended_by in _HURRIED and config != evidence.space.default
