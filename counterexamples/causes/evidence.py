@@ -43,7 +43,7 @@ _SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 _ABOUT_FAULTS = re.compile(r"\blen\((\w+\.)?live\(\)\)|\b(is_up|is_partitioned|can_reach|faults_left)\b")
 
 
-class Evidence(NamedTuple):
+class ReadValues(NamedTuple):
     """What a property read when it was violated."""
 
     headline: str = ""
@@ -67,7 +67,7 @@ def find_evidence(
     steps: Sequence[TraceStep],
     loop: int | None = None,
     later: Sequence[Any] = (),
-) -> Evidence:
+) -> ReadValues:
     """Return the evidence for a violation. If the predicate gave a reason, only its queries are added.
 
     Args:
@@ -79,7 +79,7 @@ def find_evidence(
         later: for ``recoverable``, some states that are reachable from the last one.
     """
     if prop.refines is not None or prop.kind is PropertyKind.NO_DEADLOCK:
-        return Evidence()
+        return ReadValues()
     predicate, position, arguments = prop.predicate, len(steps), tuple(states[-1:])
     if prop.kind is PropertyKind.EVERY_STEP:
         held = held_predicate(prop)
@@ -91,7 +91,7 @@ def find_evidence(
     if prop.kind is PropertyKind.TEMPORAL:
         atoms = deciding_atoms(stated_formula(prop), states, len(steps) if loop is None else loop)
         if not atoms:
-            return Evidence()
+            return ReadValues()
         *premises, (predicate, arguments, position) = (
             (one.predicate, (states[at],), at) for one, at in atoms
         )
@@ -100,7 +100,7 @@ def find_evidence(
     calls = [(predicate, arguments), *((premise, where) for premise, where, _ in premises)]
     read = frozenset(location for call in calls for location in locations_read(*call))
     if violation.reason:
-        return Evidence(notes=queries, read=read)
+        return ReadValues(notes=queries, read=read)
     from everyway.counterexamples.values.comparison import Comparison, compare
 
     comparison = compare(predicate, arguments, later)
@@ -143,7 +143,7 @@ def find_evidence(
     again = (_last_rewrite(one, steps[:position]) for one in found)
     variable = [one for one in operands if one.source in about_model and one.origin]
     values = _brief_values(variable, states[position if loop is None else loop :])
-    return Evidence(headline, (*notes, *queries), (*found, *filter(None, again)), read, position, values)
+    return ReadValues(headline, (*notes, *queries), (*found, *filter(None, again)), read, position, values)
 
 
 def _brief_values(operands: Sequence[Operand], states: Sequence[Any]) -> str:

@@ -17,7 +17,7 @@ from attrs import evolve
 
 from everyway.counterexamples.causes.blame import causes, merge_causes
 from everyway.counterexamples.causes.dataflow import Dataflow
-from everyway.counterexamples.causes.evidence import Evidence, find_evidence
+from everyway.counterexamples.causes.evidence import ReadValues, find_evidence
 from everyway.counterexamples.causes.experiments import PROGRESS_KINDS, Experiments
 from everyway.counterexamples.causes.root_causes import root_causes
 from everyway.counterexamples.causes.run import Run
@@ -195,7 +195,7 @@ def _trace_of(
     states = [state for _, state in run]
     shadow = () if prop.refines is None else tuple(prop.refines.describe_all(states))
     blame: tuple[Cause, ...] = ()
-    evidence = Evidence()
+    evidence = ReadValues()
     if is_violation and violation is not None:
         violation = evolve(violation, reason=shorten_reason(violation.reason))
         evidence = find_evidence(prop, violation, states, recording.steps, loop, later)

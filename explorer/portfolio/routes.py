@@ -31,7 +31,7 @@ RESCUE_TURNS = (1 / 16, 1 / 4)
 
 
 @frozen
-class Stage:
+class RouteStage:
     """One row of a route. Its limits apply in addition to those of the check."""
 
     role: Role
@@ -40,7 +40,7 @@ class Stage:
     max_work: float = math.inf
 
 
-Route = list[Stage]
+Route = list[RouteStage]
 
 
 def route_for(check: Check) -> Route:
@@ -49,40 +49,40 @@ def route_for(check: Check) -> Route:
         return _timed_route(check)
     if check.engine == "diagrams":
         return [
-            Stage(First(), DIAGRAMS),
-            Stage(Supplement(), TABLES),
-            Stage(Remainder(), TABLES if has_parts(check.system) else REFERENCE),
+            RouteStage(First(), DIAGRAMS),
+            RouteStage(Supplement(), TABLES),
+            RouteStage(Remainder(), TABLES if has_parts(check.system) else REFERENCE),
         ]
     if check.engine == "reference" or not has_parts(check.system):
-        return [Stage(First(), REFERENCE)]
+        return [RouteStage(First(), REFERENCE)]
     if check.reduce:
         return [
             *_reduced_opening(check),
-            Stage(Remainder(), TABLES),
-            Stage(Shorten(), TABLES, max_states=SMALL_STATES),
-            Stage(Recount(), DIAGRAMS, max_work=RESCUE_WORK),
+            RouteStage(Remainder(), TABLES),
+            RouteStage(Shorten(), TABLES, max_states=SMALL_STATES),
+            RouteStage(Recount(), DIAGRAMS, max_work=RESCUE_WORK),
         ]
     if _has_unbounded_copies(check) and _suits_reduced_search(check):
         return [
-            Stage(First(), TABLES, max_states=SMALL_STATES // 10),
-            Stage(Retry(), REDUCED, max_work=RESCUE_WORK),
-            Stage(Remainder(), TABLES),
-            Stage(Shorten(), TABLES, max_states=SMALL_STATES),
+            RouteStage(First(), TABLES, max_states=SMALL_STATES // 10),
+            RouteStage(Retry(), REDUCED, max_work=RESCUE_WORK),
+            RouteStage(Remainder(), TABLES),
+            RouteStage(Shorten(), TABLES, max_states=SMALL_STATES),
         ]
-    return [Stage(First(), TABLES), *_rescue_in_turns()]
+    return [RouteStage(First(), TABLES), *_rescue_in_turns()]
 
 
 def _rescue_in_turns() -> Route:
     """Return the stages after the limit on states. Either engine can be far faster, so they take turns."""
     short_turns = [
-        Stage(role(is_last_turn=False), engine, max_work=share * RESCUE_WORK)
+        RouteStage(role(is_last_turn=False), engine, max_work=share * RESCUE_WORK)
         for share in RESCUE_TURNS
         for role, engine in ((Recount, DIAGRAMS), (Rescue, REDUCED))
     ]
     return [
         *short_turns,
-        Stage(Recount(), DIAGRAMS, max_work=RESCUE_WORK),
-        Stage(Rescue(), REDUCED, max_work=RESCUE_WORK),
+        RouteStage(Recount(), DIAGRAMS, max_work=RESCUE_WORK),
+        RouteStage(Rescue(), REDUCED, max_work=RESCUE_WORK),
     ]
 
 
@@ -109,43 +109,45 @@ def _reduced_opening(check: Check) -> Route:
     faster is then unknown, so they take turns with growing limits.
     """
     if REDUCED.obstacle(check) or not check.system.has_late_timeouts:
-        return [Stage(First(), REDUCED)]
+        return [RouteStage(First(), REDUCED)]
     if any(REDUCED.obstacle(check, prop) for prop in check.properties):
         # The table engine must visit every state in any case, and decides the other promises on its way.
         if check.limits.max_seconds is None and not _has_unbounded_copies(check):
-            return [Stage(First(), TABLES), Stage(Retry(), REDUCED)]
+            return [RouteStage(First(), TABLES), RouteStage(Retry(), REDUCED)]
         return [  # it may not finish
-            Stage(First(), REDUCED, max_work=SMALL_WORK),
-            Stage(Retry(), TABLES),
-            Stage(Retry(), REDUCED),
+            RouteStage(First(), REDUCED, max_work=SMALL_WORK),
+            RouteStage(Retry(), TABLES),
+            RouteStage(Retry(), REDUCED),
         ]
     return [
-        Stage(First(), REDUCED, max_work=SMALL_WORK if _has_unbounded_copies(check) else SMALL_WORK / 10),
-        Stage(Retry(), TABLES, max_states=SMALL_STATES),
-        Stage(Retry(), REDUCED, max_work=4 * SMALL_WORK),
-        Stage(Retry(), TABLES, max_states=20 * SMALL_STATES),
-        Stage(Retry(), REDUCED),
+        RouteStage(
+            First(), REDUCED, max_work=SMALL_WORK if _has_unbounded_copies(check) else SMALL_WORK / 10
+        ),
+        RouteStage(Retry(), TABLES, max_states=SMALL_STATES),
+        RouteStage(Retry(), REDUCED, max_work=4 * SMALL_WORK),
+        RouteStage(Retry(), TABLES, max_states=20 * SMALL_STATES),
+        RouteStage(Retry(), REDUCED),
     ]
 
 
 def _timed_route(check: Check) -> Route:
     after_covering = [
-        Stage(Remainder(), ZONES),
-        Stage(Shorten(), ZONES, max_states=SMALL_ZONES, max_work=SMALL_ZONE_WORK),
+        RouteStage(Remainder(), ZONES),
+        RouteStage(Shorten(), ZONES, max_states=SMALL_ZONES, max_work=SMALL_ZONE_WORK),
     ]
     if check.reduce:
-        return [Stage(First(), COVERING), *after_covering]
+        return [RouteStage(First(), COVERING), *after_covering]
     has_any_duplicates = check.system.faults.duplicates.is_unlimited
     if has_any_duplicates and any(not COVERING.obstacle(check, prop) for prop in check.properties):
         # Each further copy of a message gives new zones, so only covering can finish.
         return [
-            Stage(First(), ZONES, max_states=SMALL_ZONES, max_work=SMALL_ZONE_WORK),
-            Stage(Retry(), COVERING),
+            RouteStage(First(), ZONES, max_states=SMALL_ZONES, max_work=SMALL_ZONE_WORK),
+            RouteStage(Retry(), COVERING),
             *after_covering,
         ]
     return [
-        Stage(First(), ZONES),
-        Stage(Rescue(), COVERING, max_work=RESCUE_WORK),
+        RouteStage(First(), ZONES),
+        RouteStage(Rescue(), COVERING, max_work=RESCUE_WORK),
     ]
 
 

@@ -229,8 +229,8 @@ class InvariantEngine(SearchEngine):
 
 def check_with_a_new_engine(monkeypatch, *, skips_faults):
     route = [
-        routes.Stage(roles.First(), InvariantEngine(skips_faults)),
-        routes.Stage(roles.Remainder(), TABLES),
+        routes.RouteStage(roles.First(), InvariantEngine(skips_faults)),
+        routes.RouteStage(roles.Remainder(), TABLES),
     ]
     monkeypatch.setattr(runner, "route_for", lambda check: route)
     return check(TwoPhaseCommit(), ["agreement", "non-blocking"], crashes=1)
