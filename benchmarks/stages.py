@@ -136,8 +136,9 @@ def seconds_per_unit(result: dict[str, Any]) -> float:
 
 
 def print_outliers(results: Iterable[dict[str, Any]]) -> None:
-    """Print the median CPU time of a unit of work, and the designs whose work is counted far too low."""
-    rates = {Path(result["design"]).name: seconds_per_unit(result) for result in results}
+    """Of the designs with at least one unit of work, print the median CPU time of a unit, and the far slower ones."""
+    measurable = [result for result in results if total_of(result, "work") >= 1]
+    rates = {Path(result["design"]).name: seconds_per_unit(result) for result in measurable}
     usual = statistics.median(rates.values() or [0])
     print(f"\nmedian {usual:.1f} s/unit")
     for name, rate in rates.items():
