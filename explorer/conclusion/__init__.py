@@ -1,7 +1,10 @@
 """Turns searches into verdicts. Every command and assertion ends in ``conclude``.
 
+A *doubt* is a run that violates a promise but is not confirmed: it may need a withheld copy of a message, or it is a
+stall. It leaves the promise undecided.
+
 - ``rules.py``: ``conclude``, and the rule for a strict check.
-- ``doubts.py``: the violations that are not confirmed, and which passes outweigh them.
+- ``doubts.py``: the doubts, and which passes outweigh them.
 - ``single_check.py``: the way there for one check or simulation, with the further searches of ``more_copies.py``.
 - ``bound_trial.py``: tries a small bound when a single check seems to be infinite.
 - ``early_timeouts.py``: decides safety although the boundary keeps a late timer waiting.

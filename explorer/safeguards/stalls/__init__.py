@@ -1,5 +1,7 @@
 """Follows the waits that the boundary of a search has cut off, so that no pass rests on them.
 
+A *wait* is a part of a run in which a goal is owed and not reached, or in which a late timer runs and does not fire.
+
 - For a goal, ``examination.py`` decides. ``goal_waits.py`` searches the waits and compares their ``rounds.py``.
   ``beyond.py`` looks for lock-outs. ``loops.py`` repeats a loop, ``fair_runs.py`` goes on without one, and
   ``long_partitions.py`` delays a heal; they take the steps of ``waiting_runs.py``. ``persistence.py`` continues a stall
