@@ -83,7 +83,8 @@ class Silent(Protocol):
 def test_faults_without_anything_to_strike_are_reported_and_searched_once():
     seen = []
     found = search(
-        Silent(), on_progress=lambda so_far: seen.append((so_far._climb.evidence, so_far._climb.current))
+        Silent(),
+        on_progress=lambda so_far: seen.append((so_far._climb.evidence, so_far._climb.dispatcher.current)),
     )
     # In the reduced search, partitions cost nothing.
     configs = [climb.space.subject(config)[1] for climb, config in seen if config not in climb.reduced]

@@ -26,6 +26,7 @@ from everyway import (
     timeout,
 )
 from everyway.automatic.frontier.knowledge import bounding
+from everyway.automatic.frontier.knowledge.implications import is_held
 from everyway.automatic.frontier.planning import plan
 from everyway.reports.frontier_table import cell
 
@@ -148,12 +149,12 @@ def has_cell(kind, *texts):
 
 
 def holds(**levels):
-    def is_held(search):
+    def has_pass(search):
         evidence = search._climb.evidence
         config = tuple(axis.usual + levels.get(axis.name, 0) for axis in evidence.axes)
         return is_held(evidence, next(iter(evidence.properties)), config)
 
-    return is_held
+    return has_pass
 
 
 @frozen

@@ -80,8 +80,8 @@ def restarts_repair_nothing(original, prop, names):
     return False
 
 
-@fault("automatic.frontier.knowledge.implications", "cannot_strike")
-def no_message_fault_strikes(original, evidence, kind, config):
+@fault("automatic.frontier.checks.coverage", "TotalCoverage.cannot_strike")
+def no_message_fault_strikes(original, total, kind, coverage, parameters):
     return kind in ("losses", "duplicates")
 
 

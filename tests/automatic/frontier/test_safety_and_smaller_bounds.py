@@ -200,7 +200,7 @@ def test_waits_that_were_too_many_are_not_searched_under_more_faults_but_a_backl
     search.evidence.boundary_notes["goal"] = {search.evidence.space.default: note}
     search.plan.state.is_quick = True
     request = Request(search.plan.state.cells[0], 1.0, rises=2)
-    assert search.tasks.build(request, {"goal"}, math.inf).searches_waits == searches
+    assert search.dispatcher.tasks.build(request, {"goal"}, math.inf).searches_waits == searches
 
 
 @pytest.mark.slow
@@ -299,7 +299,8 @@ def test_a_quick_search_does_not_follow_the_same_waits_again_at_a_higher_level(i
     evidence.bounding.set_level("goal", default, 2)
     search.plan.state.is_quick = is_quick
     assert (
-        search.tasks.build(Request(default, 1.0, rises=rises), {"goal"}, math.inf).searches_waits == searches
+        search.dispatcher.tasks.build(Request(default, 1.0, rises=rises), {"goal"}, math.inf).searches_waits
+        == searches
     )
 
 
