@@ -13,8 +13,10 @@ import contextlib
 import difflib
 import os
 import random
+import re
 import shlex
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
@@ -88,12 +90,28 @@ def mutants_by_place(area: str, path: Path) -> Iterator[list[Mutant]]:
     yield from places.values()
 
 
-def draw_sample(areas: Sequence[str], count: int, seed: int) -> list[Mutant]:
+def changed_lines(commit: str) -> defaultdict[Path, set[int]]:
+    """Return for each file the numbers of the lines that were added or changed after a commit."""
+    diff = subprocess.check_output(["git", "diff", "--unified=0", commit], cwd=CHECKOUT, encoding="utf-8")
+    lines: defaultdict[Path, set[int]] = defaultdict(set)
+    path = Path()
+    for line in diff.splitlines():
+        if line.startswith("+++ b/"):
+            path = Path(line.removeprefix("+++ b/"))
+        elif hunk := re.match(r"@@ \S+ \+(\d+)(?:,(\d+))? @@", line):
+            first = int(hunk[1])
+            lines[path].update(range(first, first + int(hunk[2] or 1)))
+    return lines
+
+
+def draw_sample(areas: Sequence[str], count: int, seed: int, since: str | None) -> list[Mutant]:
     """Return mutants at distinct random places. Otherwise the eleven replacements of each ``+`` would dominate."""
     places: list[list[Mutant]] = []
+    changed = None if since is None else changed_lines(since)
     for path, area in area_of_each_file().items():
-        if area in areas:
-            places += mutants_by_place(area, path)
+        if area in areas and (changed is None or changed[path]):
+            found = mutants_by_place(area, path)
+            places += [place for place in found if changed is None or place[0].line in changed[path]]
     rng = random.Random(seed)
     rng.shuffle(places)
     drawn = map(rng.choice, places)
@@ -142,6 +160,7 @@ def main() -> None:
     parser.add_argument("--areas", nargs="+", choices=AREAS, default=list(AREAS))
     parser.add_argument("--count", type=int, default=40, help="the size of the sample")
     parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--since", metavar="COMMIT", help="mutate only the lines that have changed after it")
     parser.add_argument("--only", nargs="+", type=int, metavar="NUMBER", help="test only these of the sample")
     parser.add_argument("--tests", nargs="+", metavar="PATH", help="run these tests, also the slow ones")
     options = parser.parse_args()
@@ -151,7 +170,8 @@ def main() -> None:
     timeouts: dict[str, float] = {}
     killed = []
     with working_in_a_copy():
-        for number, mutant in enumerate(draw_sample(options.areas, options.count, options.seed), start=1):
+        sample = draw_sample(options.areas, options.count, options.seed, options.since)
+        for number, mutant in enumerate(sample, start=1):
             if options.only and number not in options.only:
                 continue
             command = shlex.join([*pytest, *(options.tests or AREAS[mutant.area].tests)])
