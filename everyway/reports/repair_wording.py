@@ -13,7 +13,7 @@ from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.support.naming import enumerated
 
 from .dead_nodes import describe_repairs
-from .wording import fairness_arguments, format_fairness
+from .wording import fairness_arguments, format_budget, format_fairness
 
 
 def describe_results_with_repairs(report: Report, *, in_python: bool = False) -> Iterator[str]:
@@ -59,7 +59,7 @@ def describe_recovery(report: Report) -> Iterator[str]:
 def _options(report: Report, result: RepairedResult, *, in_python: bool) -> str:
     system = result.system
     has_more_restarts = system.faults.restarts != report.system.faults.restarts
-    restarts = f"{system.faults.restarts.limit}:{','.join(system.faults.restarts.only)}".removesuffix(":")
+    restarts = format_budget(system.faults.restarts)
     if in_python:
         keywords = (
             [f"restarts={restarts if restarts.isdecimal() else repr(restarts)}"] if has_more_restarts else []

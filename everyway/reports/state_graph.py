@@ -21,11 +21,6 @@ def save_state_graph(
 
     Raises ``NotDrawable`` if the space is too large and there is no run.
     """
-    if (
-        trace is not None and trace.is_unconfirmed
-    ):  # it may leave the bounds of the check, and proves no state bad
-        save_run_graph(trace, path, theme)
-        return f"one run, because '{trace.property}' is undecided"
     try:
         graph = whole_space(check, trace)
         save_graph(graph, path, theme)

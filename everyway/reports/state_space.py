@@ -50,6 +50,8 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
     The colours refer to the promise of a counterexample, or else to all promises. Raises ``NotDrawable`` if the space
     is too large.
     """
+    if trace is not None and trace.is_unconfirmed:  # it may leave the bounds, and proves no state bad
+        raise NotDrawable(f"'{trace.property}' is undecided")
     if check.timing is not None:
         raise NotDrawable("the whole space is not drawn under time bounds")
     promises = check.properties
