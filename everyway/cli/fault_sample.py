@@ -130,7 +130,9 @@ def _result(found: Break, *, has_passed: bool) -> ResultLine:
         options.append(f"--copies {found.combination.copies}")
     doubt = " in an unconfirmed run" if found.verdict.outcome is Outcome.UNKNOWN else ""
     contrast = "holds without faults, but " if has_passed else "undecided without faults, but "
-    effect = describe_stall(found, "it") if found.verdict.stall else what_breaks([found], "it") + doubt
+    effect = what_breaks([found], "it") + doubt
+    if found.verdict.stall:
+        effect = f"{describe_stall(found, 'it')} ({found.verdict.why})"
     # A check with faults beyond the model's assumptions would fail for a right design.
     ending = f": add {' '.join(options)}" if found.is_mistake or doubt else ", as declared"
     text = f"{contrast}{effect}{ending}"

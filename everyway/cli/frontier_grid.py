@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
@@ -10,7 +11,7 @@ from everyway.automatic.frontier.frontier import Frontier, Standing
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import claim_of
 from everyway.reports.frontier_table import cell, columns, footnotes, heading, row_mark
-from everyway.reports.frontier_wording import LineKind, describe_beyond_table
+from everyway.reports.frontier_wording import LineKind
 from everyway.reports.wording import KNOWN_LIMIT_MARK, PARTIAL_MARK
 from everyway.support.glyphs import for_encoding
 from everyway.support.printable import printable
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 GAP = 2
 """The number of spaces between two columns."""
 NOTE_MARGIN = 4
-_UNBROKEN_EQUALS = "\N{NO-BREAK SPACE}=\N{NO-BREAK SPACE}"
+_NO_BREAK = "\N{NO-BREAK SPACE}"
 _LINE_STYLES = {
     LineKind.PLAIN: "",
     LineKind.BUG: STYLES[Outcome.VIOLATED],
@@ -50,7 +51,7 @@ def mark_of(frontier: Frontier, standing: Standing) -> tuple[str, str]:
 def table_lines(
     frontier: Frontier, standings: Sequence[Standing], title: str, out: Console, *, is_verbose: bool = False
 ) -> Iterator[Text]:
-    """Yield some promises against the kinds of faults; if verbose, with the mixed faults and sizes they survive."""
+    """Yield some promises against the kinds of faults; if verbose, with all footnotes."""
     from rich.text import Text
 
     if not standings:
@@ -62,20 +63,10 @@ def table_lines(
     for line in range(2):
         if words := "".join(column.heading[line].rjust(column.width) for column in shown).rstrip():
             yield Text(" " * indent + words, style="dim")
-    # Promises with the same note stand together above it.
-    groups: dict[str, list[Standing]] = {}
     for standing in standings:
-        groups.setdefault(describe_beyond_table(frontier, standing) if is_verbose else "", []).append(
-            standing
-        )
-    for beyond, group in groups.items():
-        for standing in group:
-            yield from _row(frontier, standing, shown, indent, out)
-            for note, kind in footnotes(standing, columns(frontier), is_verbose=is_verbose):
-                yield from _wrapped(note, _LINE_STYLES[kind], NOTE_MARGIN, out)
-        if beyond:
-            subject = "also survives" if len(group) == 1 else f"these {len(group)} also survive"
-            yield from _wrapped(f"{subject}: {beyond}", "", NOTE_MARGIN, out)
+        yield from _row(frontier, standing, shown, indent, out)
+        for note, kind in footnotes(standing, columns(frontier), is_verbose=is_verbose):
+            yield from _wrapped(note, _LINE_STYLES[kind], NOTE_MARGIN, out)
 
 
 def _columns(frontier: Frontier, standings: Sequence[Standing], room: int) -> list[_Column]:
@@ -123,6 +114,7 @@ def _row(
 def _wrapped(words: str, style: str, margin: int, out: Console) -> Iterator[Text]:
     from rich.text import Text
 
-    words = for_encoding(printable(words), out.encoding).replace(" = ", _UNBROKEN_EQUALS)
+    words = for_encoding(printable(words), out.encoding)
+    words = re.sub(" (=|≤|<=) ", rf"{_NO_BREAK}\1{_NO_BREAK}", words)
     for line in textwrap.wrap(words, max(out.width - margin, 1)):
-        yield Text(" " * margin + line.replace(_UNBROKEN_EQUALS, " = "), style)
+        yield Text(" " * margin + line.replace(_NO_BREAK, " "), style)

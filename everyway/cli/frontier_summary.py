@@ -14,7 +14,6 @@ from everyway.api.shown_breaks import (
     break_to_show,
     breaks_despite_repairs,
     breaks_to_show,
-    bugs_to_show,
     is_confirmed,
     needs_lasting_fault,
     only_lacks_majority,
@@ -28,14 +27,14 @@ from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_scope import scope_sections
-from everyway.reports.frontier_table import cell, columns, footnotes, rows, title
+from everyway.reports.frontier_table import cell, columns, footnotes, legend, rows, title
 from everyway.reports.frontier_verdict import describe_open_cells, describe_outcome, what_breaks
 from everyway.reports.frontier_wording import (
     LineKind,
     advise_on_switches,
-    advise_on_waits,
     commands,
     deciding_commands,
+    describe_sizes,
     describe_standing,
     needs,
     obstacle_lines,
@@ -48,7 +47,7 @@ from everyway.reports.frontier_wording import (
 from everyway.reports.notices import describe_notices
 from everyway.reports.scope import describe_heading
 from everyway.reports.unreached import describe_unreached_in
-from everyway.reports.wording import KNOWN_LIMIT_MARK
+from everyway.reports.wording import KNOWN_LIMIT_MARK, PARTIAL_MARK
 
 from .frontier_grid import mark_of, table_lines
 from .options import ReportOptions
@@ -159,8 +158,8 @@ def printing_frontier(
     drawn = [] if options.quiet else _breaks_to_draw(frontier, is_verbose=options.verbose)
     opening = opening or Opening(options)
     scope, to_draw = [] if opening.has_heading else _heading(frontier), drawn
-    if opening.drawn is not None and (opening.drawn.is_mistake or not frontier.mistakes):
-        # A second bug gets only a line, and the command that draws it.
+    if opening.drawn is not None:
+        # A later bug gets only a line, and the command that draws it.
         to_draw = []
         drawn = [
             found for found in (*frontier.all_breaks, *frontier.unconfirmed) if _is_same(found, opening.drawn)
@@ -173,7 +172,16 @@ def printing_frontier(
     explains_cells = options.verbose or not (frontier.mistakes or recheck)
     unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
     advises_resume = bool(resume_command) and _is_worth_resuming(frontier)
+    hints = _hints(frontier, has_run=bool(drawn) or options.quiet, advises_resume=advises_resume)
+    explained = {label: [meaning] for label, meaning in legend(frontier).items()}
+    if options.verbose:
+        more = [*commands(frontier, words), *([PICTURES_HINT] if drawn and not has_pictures else [])]
+    else:
+        more = [hint for label, hint in hints.items() if label not in explained]
+        for label in hints.keys() & explained.keys():
+            explained[label][0] += f"; {hints[label]}"
     remarks = {
+        **explained,
         "recovery": recovery_lines(frontier),
         "undecided": undecided_faults(frontier, drawn) if explains_cells else (),
         "visited": visited_lines(frontier) if options.verbose else (),
@@ -190,13 +198,10 @@ def printing_frontier(
             *advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes]),
             *(() if frontier.check.is_of_library_model else advise_on_repairs(frontier)),
             *advise_on_switches(frontier),
-            *(advise_on_waits(frontier) if options.verbose else ()),
             *deciding_commands(frontier, words),
         ],
         "prove": proof,
-        "more": [*commands(frontier, words), *([PICTURES_HINT] if drawn and not has_pictures else [])]
-        if options.verbose
-        else _hints(frontier, has_run=bool(drawn) or options.quiet, advises_resume=advises_resume),
+        "more": more,
     }
     summary = summarize_standings(frontier, out, drawn, is_verbose=options.verbose)
     if opening.table_from is not None:
@@ -254,14 +259,17 @@ def _results(
         yield ResultLine(mark, style, name, f"known limit: {what_breaks(standing.known_limits[:1], 'it')}")
         return
     is_short &= has_row or bool(standing.breaks)
-    if is_short and has_row and any(run.verdict.stall for run in drawn):
-        drawn = [*drawn, *bugs_to_show(frontier)[:1]]  # its row and the ending have this bug
+    is_drawn = any(run.is_mistake and run.verdict.property.name == standing.property.name for run in drawn)
+    if is_short and has_row and is_drawn:
+        drawn = [*drawn, *standing.breaks[:1]]  # its row has this bug, even if another run is drawn
     for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
         if kind is not LineKind.KNOWN_LIMIT:
             lead = " " if (standing.breaks or standing.unconfirmed) and kind is LineKind.PLAIN else mark
-            yield ResultLine(lead, style, name, "reached in some run" if text == "possible" else text)
+            yield ResultLine(lead, style, name, text)
         elif not (is_short and has_row):
             yield ResultLine(KNOWN_LIMIT_MARK, f"bold {KNOWN_LIMIT_STYLE}", name, text)
+    if is_verbose and has_row and (sizes := describe_sizes(frontier, standing)):
+        yield ResultLine(" " if standing.breaks else mark, style, name, f"holds {sizes}")
 
 
 def _changed_rows(earlier: Frontier, frontier: Frontier) -> list[Standing]:
@@ -288,13 +296,16 @@ def _is_worth_resuming(frontier: Frontier) -> bool:
     return is_cut_short and is_undecided and not frontier.mistakes
 
 
-def _hints(frontier: Frontier, *, has_run: bool, advises_resume: bool) -> list[str]:
-    hints = []
+def _hints(frontier: Frontier, *, has_run: bool, advises_resume: bool) -> dict[str, str]:
+    """Return the options that show more, by the label of the entry in the legend that they continue."""
+    hints = {}
     if frontier.scope.undecided and frontier.outcome is Outcome.HOLDS and not advises_resume:
-        hints.append("--within 10m searches longer")
+        hints[f"{PARTIAL_MARK} means"] = "try --within 10m"
     if frontier.known_limits and not (has_run or frontier.mistakes):
-        hints.append("-v draws the declared failures")
-    return ["; ".join(hints)] if hints else []
+        hints[f"{KNOWN_LIMIT_MARK} means"] = (
+            "-v draws them" if rows(frontier) else "-v draws the declared failures"
+        )
+    return hints
 
 
 def _heading(frontier: Frontier) -> list[str]:
@@ -312,8 +323,12 @@ def _notices(frontier: Frontier, drawn: Sequence[Break], *, is_verbose: bool) ->
 
 
 def _may_be_superseded(found: Break | None) -> bool:
-    """Return whether a later check may refute a run, or find a bug that needs no lasting fault."""
-    return found is not None and found.is_mistake and (not is_confirmed(found) or needs_lasting_fault(found))
+    """Return whether a later check may refute a run, or is likely to find one that says more."""
+    if found is None:
+        return False
+    if not found.is_mistake:
+        return explain_variant(found.check.system).is_wrong
+    return not is_confirmed(found) or needs_lasting_fault(found)
 
 
 def _is_same(found: Break, other: Break) -> bool:

@@ -72,12 +72,8 @@ def describe_effect_of_repair(standing: Standing, found: Break) -> str:
     if is_cured_by_repair(standing, found):
         return f", unless {repair}"
     if fails_despite_repair(standing, found):
-        # That run may crash another node.
-        return (
-            ", even if crashed nodes restart"
-            if lasting.down and not lasting.is_split
-            else f", even if {repair}"
-        )
+        repairs, _ = describe_repairs(restarts=bool(lasting.down), heals=lasting.is_split)
+        return f", even if {repairs}"  # that run may crash another node
     return f" if {lasting}"
 
 

@@ -19,40 +19,19 @@ from everyway.explorer.control.deadline import try_until
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted
 
-from .frontier_table import cell, columns, footnotes, heading, row_mark, rows, title
+from .frontier_scope import scope_sections
+from .frontier_table import cell, columns, footnotes, heading, legend, row_mark, rows, title
 from .frontier_verdict import describe_outcome
-from .frontier_wording import (
-    LineKind,
-    cause,
-    describe_design,
-    describe_setting,
-    describe_standing,
-    exempt_nodes,
-    extent_sections,
-    impossible_faults,
-    recovery_lines,
-    skipped_by_quick,
-    skipped_searches,
-    title_of,
-    undecided_faults,
-    unstated_exemptions,
-    untried_faults,
-)
+from .frontier_wording import LineKind, cause, describe_standing, recovery_lines, undecided_faults
 from .run_page import page_data
-from .wording import KNOWN_LIMIT_MARK
+from .scope import describe_heading
+from .wording import KNOWN_LIMIT_MARK, short_subject
 
 _CLASSES = {
     LineKind.PLAIN: "",
     LineKind.BUG: "bad",
     LineKind.KNOWN_LIMIT: "limit",
     LineKind.UNDECIDED: "soft",
-}
-_MEANINGS = {
-    "✓": "holds",
-    "✗": "bug",
-    "!": "known limit, outside the model's assumptions",
-    "~": "partly decided",
-    "?": "undecided",
 }
 _STYLE = """
 .frontier { max-width: 1440px; margin: 0 auto; padding: 18px 28px; border-bottom: 1px solid var(--line);
@@ -117,26 +96,29 @@ def frontier_page(
         recheck: the command that finds the leading bug again.
     """
     runs = draw_runs(frontier) if runs is None else runs
-    headline = f"What {title_of(frontier)} survives"
+    subject = short_subject(frontier.check.system)
+    headline = f"What {subject} survives"
+    conditions = describe_heading(frontier.check).removeprefix(subject).removeprefix("; ")
     visited = f"{counted(frontier.checks, 'check')}, {counted(frontier.states, 'state')}"
-    facts = [describe_setting(frontier), visited, "" if frontier.is_done else "a longer search covers more"]
+    facts = [visited] if frontier.is_done else [visited, "a longer search covers more"]
     verdict = describe_outcome(frontier)
     tag = "section" if runs.leading else "main"  # the run page has its own
     lines = [
         f'<{tag} class="frontier" aria-label="The result">',
         f"<h1>{escaped(headline)}</h1>",
         f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict)}</p>',
+        f"<p>In every check, {escaped(conditions)}.</p>" if conditions else "",
         *_table(frontier),
         *_promises_without_row(frontier),
         *(f"<p><b>Recovery:</b> {escaped(line)}</p>" for line in recovery_lines(frontier)),
-        _legend(frontier),
+        *(f'<p class="small"><b>{label}</b> {escaped(text)}</p>' for label, text in legend(frontier).items()),
         f"<p>To test a fix: <code>{escaped(recheck)}</code></p>" if recheck else "",
         f'</{tag}>{runs.leading}<section class="frontier" aria-label="Further runs and the scope">',
         "<h2>Other runs</h2>" if runs.leading and runs.others else "",
         *runs.others,
         "<h2>Extent of the search</h2>",
         *_caveats(frontier),
-        f'<p class="soft">{escaped(" · ".join(filter(None, facts)))}</p>',
+        f'<p class="soft">{escaped(" · ".join(facts))}</p>',
         f'<p class="soft"><code>{escaped(command)}</code></p>' if command else "",
         "</section>",
     ]
@@ -169,8 +151,6 @@ def _promises_without_row(frontier: Frontier) -> Iterator[str]:
     for standing in frontier.standings:
         if standing not in in_table:
             facts = "; ".join(text.rstrip(".") for text, _ in describe_standing(frontier, standing))
-            if facts == "possible":
-                facts = "reached in some run"
             yield f"<p><b>{_label(frontier, standing)}</b>: {escaped(facts)}</p>"
 
 
@@ -178,27 +158,15 @@ def _label(frontier: Frontier, standing: Standing) -> str:
     return escaped(f"{row_mark(frontier, standing)} {claim_of(standing.property)}")
 
 
-def _legend(frontier: Frontier) -> str:
-    used = {row_mark(frontier, standing) for standing in frontier.standings}
-    entries = [f"{mark} {meaning}" for mark, meaning in _MEANINGS.items() if mark in used]
-    return f'<p class="small">{" · ".join(entries)}</p>'
-
-
 def _caveats(frontier: Frontier) -> Iterator[str]:
     """Yield what the verdicts cover and assume, and what never happened."""
-    extent = extent_sections(frontier)
     sections = {
-        "Undecided": undecided_faults(frontier),
-        "Covered": extent.get("covered", []),
-        "Not covered": [line.removeprefix("not covered: ") for line in extent.get("next", ())],
-        "Scope": frontier.check.promise_scope,
-        "Assumes": [*describe_design(frontier), *frontier.assumptions, *unstated_exemptions(frontier)],
-        "Faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
-        "Not tried": [*skipped_searches(frontier), *skipped_by_quick(frontier), *untried_faults(frontier)],
-        "Notice": frontier.notices,
+        "undecided": undecided_faults(frontier),
+        **scope_sections(frontier, is_bound_in_title=bool(rows(frontier)), is_verbose=True),
+        "notice": frontier.notices,
     }
     for label, lines in sections.items():
-        yield from (f'<p class="caveat"><b>{label}:</b> {escaped(line)}</p>' for line in lines)
+        yield from (f'<p class="caveat"><b>{label.capitalize()}:</b> {escaped(line)}</p>' for line in lines)
 
 
 def _diagram(found: Break, must_abort: Callable[[], bool] | None, *, is_open: bool = False) -> str:

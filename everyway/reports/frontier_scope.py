@@ -8,13 +8,14 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterator
 
-from everyway.automatic.frontier.frontier import Frontier, Standing
+from everyway.automatic.frontier.frontier import Frontier, Standing, plural
 from everyway.explorer import Outcome, Waits
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
 from everyway.explorer.verdict import HEAL_SCOPE
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.support.naming import enumerated
 
-from .frontier_table import rows
+from .frontier_table import legend, rows
 from .frontier_verdict import describe_outcome
 from .frontier_wording import (
     also_tried,
@@ -56,40 +57,52 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
         "assumes": ["; ".join(assumptions)] if assumptions else [],
         "not tried": list(skipped_searches(frontier)),
     }
-    if frontier.mistakes:
+    if frontier.mistakes or frontier.unconfirmed:
         return sections
     # An exempt node is usually also the reason why some faults cannot occur.
     sections["faults"] = list(exempt_nodes(frontier)) or impossible_faults(frontier)
-    if not rows(frontier):  # the line of each promise says that it holds without faults
-        sections["covered"] = [line for line in extent_sections(frontier)["covered"] if line != "no faults"]
-    # An assumption is never cut. The reminder of --quick and the further checks make room for it.
-    used = sum(len(textwrap.wrap(line, TEXT_WIDTH)) for lines in sections.values() for line in lines)
-    if used < MAX_LINES and not frontier.unconfirmed:
+    # An assumption is never cut. The reasons, the reminder of --quick and the further checks make room for it.
+    if _count_lines(sections) > MAX_LINES:
+        absent = enumerated([plural(kind) for kind in frontier.impossible])
+        sections["faults"] = [f"{absent} never occurred; -v says why"] if impossible_faults(frontier) else []
+    if _count_lines(sections) < MAX_LINES and not frontier.scope.undecided:
         sections["not tried"] += skipped_by_quick(frontier)
-        sections["also tried"] = list(also_tried(frontier)) if rows(frontier) else []
+        sections["also tried"] = list(also_tried(frontier))
     return sections
+
+
+def _count_lines(sections: dict[str, list[str]]) -> int:
+    return sum(len(textwrap.wrap(line, TEXT_WIDTH)) for lines in sections.values() for line in lines)
 
 
 def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: bool) -> Iterator[str]:
     """Yield the rules on which the passes rest, except those that the title or the ending states."""
     ending = describe_outcome(frontier)
-    passed = [one.property for one in frontier.standings if is_verbose or _has_claim_about_all_runs(one)]
+    passed = [one.property for one in frontier.standings if is_verbose or _has_claim(frontier, one)]
     yield from describe_restrictions(frontier.check, frontier.findings, passed, is_short=not is_verbose)
     reworded = [] if is_verbose else [FAIR_REPAIRS]
     yield from other_assumptions(
         [one for one in frontier.findings if one.code not in (SEARCH_BOUNDED, *reworded)]
     )
+    if not passed:
+        return
     if not is_verbose:
         yield from _repairs(frontier)
     if frontier.bound and not is_bound_in_title and f"while {frontier.bound}" not in ending:
         yield str(frontier.bound)
-    if passed:
-        yield from (one for one in frontier.scope.exemptions(occurring_faults(frontier)) if one not in ending)
+    yield from (one for one in frontier.scope.exemptions(occurring_faults(frontier)) if one not in ending)
 
 
-def _has_claim_about_all_runs(standing: Standing) -> bool:
+def _has_claim(frontier: Frontier, standing: Standing) -> bool:
+    """Return whether the default report says something about all runs for a promise."""
     if standing.property.kind is PropertyKind.POSSIBLE:
         return standing.outcome is Outcome.VIOLATED
+    if (
+        frontier.mistakes
+        and not rows(frontier)
+        and (standing.breaks or frontier.scope_of(standing).undecided)
+    ):
+        return False
     return standing.outcome is Outcome.HOLDS or bool(standing.survived)
 
 
@@ -100,6 +113,5 @@ def _repairs(frontier: Frontier) -> list[str]:
     repaired = [standing.with_repairs for standing in frontier.standings if standing.with_repairs is not None]
     notes = [one.boundary_note for one in (*frontier.standings, *repaired) if one.waits is Waits.LEVEL]
     limits = [note[note.index(HEAL_SCOPE) :] for note in notes if HEAL_SCOPE in note]
-    if limits and "partitions heal" in clauses:
-        clauses.remove("partitions heal")
-    return list(dict.fromkeys([*clauses, *limits]))
+    is_stated = {"partitions heal": bool(limits), "nodes restart": "excluded" in legend(frontier)}
+    return [clause for clause in dict.fromkeys([*clauses, *limits]) if not is_stated.get(clause)]

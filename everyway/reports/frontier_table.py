@@ -10,15 +10,17 @@ from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer import Outcome, Waits
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language import Network, System, Timeouts
 from everyway.language.faults import FAULTS
-from everyway.language.handler import Occasion
 from everyway.support.naming import enumerated
 
 from .frontier_wording import LineKind, needs, occurring_faults
 from .wording import KNOWN_LIMIT_MARK, MARKS, PARTIAL_MARK
 
 _HEADINGS = {"restarts": ("crash +", "restart")}
+_MEANINGS = {
+    PARTIAL_MARK: "no violation found, but some cases are undecided",
+    KNOWN_LIMIT_MARK: "no bug: the model's `assumes` excuses these failures",
+}
 
 
 class Cell(NamedTuple):
@@ -54,20 +56,9 @@ class Cell(NamedTuple):
 
 
 def title(frontier: Frontier) -> str:
-    """Return what the cells count. It names the faults that have no column because every search has them."""
-    system, always = frontier.check.system, []
-    if isinstance(system, System):
-        if system.networks == {Network.SET}:
-            always += [kind for kind in ("losses", "duplicates") if kind not in frontier.kinds]
-        if (
-            system.timeouts is Timeouts.EARLY
-            and system.has_handlers(Occasion.TIMEOUT)
-            and not frontier.check.timing
-        ):
-            always.append("premature")
-    besides = f", on top of any number of {enumerated([plural(kind) for kind in always])}" if always else ""
+    """Return what the cells count."""
     bound = f", while {frontier.bound}" if frontier.bound else ""
-    return f"Faults survived, one kind at a time{besides}{bound}:"
+    return f"Faults survived, one kind at a time{bound}:"
 
 
 def columns(frontier: Frontier) -> list[str]:
@@ -97,6 +88,15 @@ def row_mark(frontier: Frontier, standing: Standing) -> str:
     if standing.is_partial or frontier.scope_of(standing).undecided:
         return PARTIAL_MARK
     return MARKS[standing.outcome]
+
+
+def legend(frontier: Frontier) -> dict[str, str]:
+    """Return the meaning of each mark and cell of the table that does not explain itself, by label."""
+    marks = {row_mark(frontier, standing) for standing in rows(frontier)}
+    entries = {f"{mark} means": meaning for mark, meaning in _MEANINGS.items() if mark in marks}
+    if "crashes" in columns(frontier) and any(standing.relies_on_restarts for standing in rows(frontier)):
+        entries["excluded"] = "crashes without restart: every crashed node is assumed to restart"
+    return entries
 
 
 def heading(kind: str) -> tuple[str, str]:
@@ -161,8 +161,6 @@ def footnotes(
                 yield f"if {plural(fault)} heal: {text}", healing.kind
     if "restarts" in kinds and cell(standing, "restarts").is_ignored:
         yield "this promise ignores restarts: it is broken while the node is down", LineKind.PLAIN
-    if is_verbose and "crashes" in kinds and standing.relies_on_restarts:
-        yield "every crashed node is assumed to restart, so a crash alone is excluded", LineKind.PLAIN
     # Nothing makes progress with all nodes down, so the promise itself must excuse that.
     prop = standing.property
     if (

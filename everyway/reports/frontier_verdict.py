@@ -40,14 +40,11 @@ def what_breaks(breaks: Sequence[Break], subject: str) -> str:
     return f"{causes} {'breaks' if first.combination.fault_count == 1 else 'break'} {subject}"
 
 
-def describe_stall(found: Break, subject: str = "") -> str:
-    """Return a clause on a run that has stalled, with the faults that it needs."""
-    subject = subject or quoted(claim_of(found.verdict.property))
-    if found.verdict.waits is Waits.STARVED:
-        return f"{subject} is undecided {needs(found).replace('by', 'after', 1)}: {found.verdict.why}"
-    if not found.combination.faults:
-        return f"{subject} may be broken {needs(found)}, with {found.verdict.why}"
-    return f"{_describe_cause(found.combination)} may break {subject}, with {found.verdict.why}"
+def describe_stall(found: Break, subject: str) -> str:
+    """Return a clause such as "it stalls after 1 lost message"."""
+    verb = "is undecided" if found.verdict.waits is Waits.STARVED else "stalls"
+    faults = f"after {_describe_cause(found.combination)}" if found.combination.faults else needs(found)
+    return f"{subject} {verb} {faults}"
 
 
 def _describe_cause(combination: Combination) -> str:
@@ -56,11 +53,9 @@ def _describe_cause(combination: Combination) -> str:
     return combination.describe()
 
 
-def _lack_of_progress(frontier: Frontier, stall: Break, subject: str) -> str:
-    faults = f"after {_describe_cause(stall.combination)}" if stall.combination.faults else needs(stall)
-    return (
-        f"{subject} stalls {faults}{describe_effect_of_repair(frontier[stall.verdict.property.name], stall)}"
-    )
+def _lack_of_progress(frontier: Frontier, stall: Break) -> str:
+    standing = frontier[stall.verdict.property.name]
+    return describe_stall(stall, _names([standing])) + describe_effect_of_repair(standing, stall)
 
 
 def _bugs(frontier: Frontier) -> Iterator[str]:
@@ -71,14 +66,15 @@ def _bugs(frontier: Frontier) -> Iterator[str]:
     smallest = broken.breaks[0]
     if first is broken.despite_repairs and fails_despite_repair(broken, smallest):
         first = smallest  # one clause describes both runs
-    yield f"Bug found: {what_breaks([first], quoted(name))}{describe_effect_of_repair(broken, first)}"
-    if not is_confirmed(leading):
-        stalled = claim_of(leading.verdict.property)
-        yield _lack_of_progress(frontier, leading, "it also" if stalled == name else quoted(stalled))
+    repair = describe_effect_of_repair(broken, first)
+    if is_confirmed(leading):
+        yield f"Bug found: {what_breaks([first], quoted(name))}{repair}"
+    else:  # the stall is drawn, so it comes first
+        subject = "it" if claim_of(leading.verdict.property) == name else quoted(name)
+        yield f"Bug found: {_lack_of_progress(frontier, leading)}, and {what_breaks([first], subject)}{repair}"
     violated = [standing for standing in frontier.standings if standing.outcome is Outcome.VIOLATED]
     if others := [standing for standing in violated if claim_of(standing.property) != name]:
-        is_alike = all(standing.breaks[0].combination == first.combination for standing in others)
-        yield f"also broken: {_names(others)}" if is_alike else f"other runs break {_names(others)}"
+        yield f"also broken: {_names(others)}"
 
 
 def _without_bug(frontier: Frontier) -> Iterator[str]:
@@ -89,7 +85,7 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
     scope = f" while {frontier.bound}" if frontier.bound else ""
     scope += f", assuming that {enumerated(exemptions, 'and that')}" if exemptions else ""
     if stall is not None:
-        doubt = _lack_of_progress(frontier, stall, quoted(claim_of(stall.verdict.property)))
+        doubt = _lack_of_progress(frontier, stall)
     elif undecided:
         doubt = _describe_undecided(frontier, undecided)
     else:
@@ -130,31 +126,11 @@ def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> st
 
 
 def _known_limits(frontier: Frontier) -> str:
-    """Return the fewest faults that break a promise, and the promises that they break. The table has the rest."""
-    if not frontier.known_limits:
-        return ""
-    standings = [frontier[first.verdict.property.name] for first in frontier.known_limits]
-    fewest = _smallest_limits(standings[0])
-
-    def is_alike(standing: Standing) -> bool:
-        own = [found.combination for found in _smallest_limits(standing)]
-        return all(found.combination in own for found in fewest)
-
-    alike = list(filter(is_alike, standings))
-    text = what_breaks(fewest, _names(alike))
-    rest = [standing for standing in standings if standing not in alike]
-    return f"{text}, and faults also break {_names(rest)}" if rest else text
-
-
-def _smallest_limits(standing: Standing) -> list[Break]:
-    """Return the known limits of a promise that need no more than its first one."""
-    limits = standing.known_limits
-    return [
-        found
-        for found in limits
-        if found.combination.size == limits[0].combination.size
-        if found.combination.fault_count == limits[0].combination.fault_count
-    ]
+    """Return the fewest faults that break a promise, and the other promises with limits. The table has the rest."""
+    first, *others = (frontier[found.verdict.property.name] for found in frontier.known_limits)
+    fewest = [found for found in first.known_limits if found.order[:2] == first.known_limits[0].order[:2]]
+    text = what_breaks(fewest, _names([first]))
+    return f"{text}, and faults also break {_names(others)}" if others else text
 
 
 def describe_open_cells(frontier: Frontier) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator, Sequence
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from attrs import evolve
 
@@ -32,19 +32,23 @@ from everyway.explorer.engines.timed.search import DECIDED
 from everyway.explorer.mistakes.vacuity import cannot_occur, depends_on_runs
 from everyway.explorer.safeguards.audit import AUDIT_FAILED
 from everyway.explorer.safeguards.copies import MAX_COPIES
-from everyway.explorer.verdict import TOO_MANY_WAITS
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.arguments import adjustable_parameters, given_parameters, is_default
 from everyway.language.faults import FAULTS
-from everyway.language.time.timing import Bounds
 from everyway.language.transition_system import TransitionSystem, fault_assumptions, fault_budgets, model_of
 from everyway.support.naming import counted, enumerated, singular_of
 from everyway.support.reserved_names import is_reserved_option
 from everyway.support.shell import command_line
 
 from .repair_wording import describe_recovery
-from .wording import bound_arguments, fairness_arguments, outside_arguments, short_subject
+from .wording import (
+    bound_arguments,
+    fairness_arguments,
+    format_budget,
+    outside_arguments,
+    without_name,
+)
 
 if TYPE_CHECKING:
     from everyway.automatic.mutation.strength import Strength
@@ -62,6 +66,7 @@ _ENDINGS = {
     Ending.BUG: "ended soon after finding a bug: --within 1m keeps searching",
     Ending.MAX_WORK: "the work budget is used up: --max-work {work} or --within 5m goes further",
     Ending.MAX_SECONDS: "the time is up: a longer --within searches further",
+    Ending.INTERRUPT: "interrupted before the search was finished",
     Ending.SLOW_MODEL: "the model is so slow that a safety time limit ended the search before its work budget, so a "
     "faster machine may find more; --within sets your own limit",
 }
@@ -127,24 +132,14 @@ def exempt_nodes(frontier: Frontier) -> Iterator[str]:
         yield f"can_fail = False exempts {nodes} from all faults; can_crash = False would rule out only crashes"
 
 
-def unstated_exemptions(frontier: Frontier) -> list[str]:
-    """Return the nodes that faults do not strike, if some promise survives faults and the verdict omits them."""
-    has_passed = all(standing.outcome is Outcome.HOLDS for standing in frontier.standings)
-    if has_passed or not any(standing.survived for standing in frontier.standings):
-        return []
-    return list(frontier.scope.exemptions(occurring_faults(frontier)))
-
-
 def also_tried(frontier: Frontier) -> Iterator[str]:
     """Yield one line on what a search has tried beyond its table, if that includes larger sizes."""
-    largest: dict[str, Any] = {}
-    for standing in frontier.standings:
-        for size in standing.sizes:
-            largest[size.parameter] = max(size.value, largest.get(size.parameter, size.value))
-    parts = ["mixed faults"] if frontier.has_mixed_faults else []
-    if sizes := [_describe_size(name, value) for name, value in largest.items() if type(value) is int]:
-        parts.append(f"up to {enumerated(sizes, 'or')}")
-        yield ", and ".join(parts)
+    if frontier.grown:
+        yield f"{'mixed faults, and ' if frontier.has_mixed_faults else ''}up to {_describe_grown(frontier)}"
+
+
+def _describe_grown(frontier: Frontier) -> str:
+    return enumerated([_describe_size(name, value) for name, value in frontier.grown.items()], "or")
 
 
 def _describe_size(parameter: str, value: int) -> str:
@@ -208,34 +203,23 @@ def extent_sections(frontier: Frontier) -> dict[str, list[str]]:
         return {}
     covered = _listed(frontier.covered, has_faults=bool(frontier.kinds))
     left = _listed(frontier.not_covered, has_faults=bool(frontier.kinds))
-    if not covered and frontier.growth is not None:
-        covered = f"a part of the runs, with {counted(frontier.states, 'state')} in all"
     prefix = "up to " if any(one.size for one in frontier.covered) else ""
     return {
         "covered": [prefix + covered] if covered else [],
-        "next": [f"not covered: {left}"] if left not in ("", "no faults") else [],
+        "not covered": [left] if left not in ("", "no faults") else [],
     }
 
 
-def _describe_sizes(frontier: Frontier, sizes: Sequence[Size]) -> str:
+def describe_sizes(frontier: Frontier, standing: Standing) -> str:
+    """Return the larger sizes in which a promise holds, with their faults; empty after a bug."""
+    if frontier.mistakes or not standing.sizes or any(found.combination.copies for found in standing.breaks):
+        return ""
     by_faults: dict[str, list[str]] = {}
-    for size in sorted(sizes, key=lambda size: (not size.is_unlimited, -len(size.single))):
+    for size in sorted(standing.sizes, key=lambda size: (not size.is_unlimited, -len(size.single))):
         value = f"{size.parameter.lstrip('_').replace('_', ' ')} = {size.value}"
         by_faults.setdefault(_faults_at(size, occurring_faults(frontier)), []).append(value)
     text = "; ".join(f"{enumerated(values, 'or')} {faults}" for faults, values in by_faults.items())
     return f"up to {text}"
-
-
-def describe_beyond_table(frontier: Frontier, standing: Standing) -> str:
-    """Return what the cells of a promise do not show: the faults that it survives together, and the larger sizes."""
-    if frontier.mistakes or any(found.combination.copies for found in standing.breaks):
-        return ""
-    parts = []
-    if any(len(set(together) - {"restarts"}) > 1 for together in standing.budgets.unlimited()[:1]):
-        parts.append(f"{_unlimited(standing, occurring_faults(frontier))[0]} together")
-    if standing.sizes:
-        parts.append(_describe_sizes(frontier, standing.sizes))
-    return "; ".join(parts)
 
 
 def _faults_at(size: Size, kinds: Collection[str]) -> str:
@@ -259,11 +243,6 @@ def _listed(combinations: Sequence[Combination], *, has_faults: bool) -> str:
     return "; ".join(words) + (f"; and {counted(more, 'other combination')}" if more > 0 else "")
 
 
-def title_of(frontier: Frontier) -> str:
-    """Return the name of the model and its parameters, without those that are 0 or off by default."""
-    return short_subject(frontier.check.system)
-
-
 def describe_design(frontier: Frontier) -> Iterator[str]:
     """Yield the limits on faults that the protocol declares, for the promises that are checked."""
     for assumption in fault_assumptions(frontier.check.system):
@@ -279,16 +258,6 @@ def describe_design(frontier: Frontier) -> Iterator[str]:
         if waived and names:
             subject = enumerated(names) if assumption.promises else "its promises"
             yield f"the model declares that {subject} need not survive {enumerated(waived, 'or')}"
-
-
-def describe_setting(frontier: Frontier) -> str:
-    """Describe the timeouts and the network that all checks share; empty for a model without nodes."""
-    system = frontier.check.system
-    if not isinstance(system, System):
-        return ""
-    timing = frontier.check.timing
-    timeouts = system.timeouts.description if timing is None else Bounds(system, timing).describe()
-    return f"{timeouts}; {system.network_conditions}"
 
 
 def describe_standing(
@@ -308,15 +277,16 @@ def describe_standing(
             yield f"broken {describe(one)}", LineKind.BUG
         if one is described[0] and one.verdict.why:
             yield one.verdict.why, LineKind.PLAIN
-    rest = [bug for bug in bugs if bug not in described]
-    if is_beside_table:
-        rest = [bug for bug in rest if not _is_in_table(bug)]
-        if named := [needs(bug) for bug in rest[:MAX_LISTED]]:
-            yield f"also broken {'; '.join(named)}", LineKind.BUG
-        rest = rest[MAX_LISTED:]
-    if rest:
-        yield f"and by {counted(len(rest), 'other combination')}", LineKind.BUG
-    yield from _describe_repairs(frontier, standing, drawn, is_beside_table=is_beside_table)
+    shown = [*described, *(filter(_is_in_table, bugs) if is_beside_table else ())]
+    if rest := [bug for bug in bugs if bug not in shown]:
+        yield _also_broken(rest), LineKind.BUG
+    despite, repaired = standing.despite_repairs, standing.with_repairs
+    if despite is not None and despite not in drawn and not (is_beside_table and _is_in_table(despite)):
+        kind = LineKind.BUG if despite.is_mistake else LineKind.KNOWN_LIMIT
+        yield f"in spite of restarts and heals, broken {cause(despite)}", kind
+    if repaired is not None and any(one.size for one in repaired.survived) and not is_beside_table:
+        text = survived(repaired, occurring_faults(frontier))
+        yield f"if nodes restart and partitions heal, {text}", LineKind.PLAIN
     if standing.survived:
         scope = _scope_of_survival(frontier, standing)
         if not is_beside_table or not (standing.breaks or any(one.size for one in standing.survived)):
@@ -335,24 +305,15 @@ def describe_standing(
     if standing.known_limits:
         first, *others = standing.known_limits
         yield f"known limit: broken {describe(first)}", LineKind.KNOWN_LIMIT
-        listed = [f"{one.combination.describe()} ({counted(one.length, 'step')})" for one in others]
-        if len(listed) >= MAX_LISTED:
-            listed[MAX_LISTED - 1 :] = [f"and {len(listed) - MAX_LISTED + 1} more"]
-        if listed:
-            yield f"known limit: also broken by {'; '.join(listed)}", LineKind.KNOWN_LIMIT
+        if others:
+            yield f"known limit: {_also_broken(others)}", LineKind.KNOWN_LIMIT
 
 
-def _describe_repairs(
-    frontier: Frontier, standing: Standing, drawn: Sequence[Break], *, is_beside_table: bool
-) -> Iterator[tuple[str, LineKind]]:
-    """Yield what becomes of a promise that a lasting fault breaks, if nodes restart and partitions heal."""
-    despite, repaired = standing.despite_repairs, standing.with_repairs
-    if despite is not None and despite not in drawn and not (is_beside_table and _is_in_table(despite)):
-        kind = LineKind.BUG if despite.is_mistake else LineKind.KNOWN_LIMIT
-        yield f"in spite of restarts and heals, broken {cause(despite)}", kind
-    if repaired is not None and any(one.size for one in repaired.survived) and not is_beside_table:
-        text = survived(repaired, occurring_faults(frontier))
-        yield f"if nodes restart and partitions heal, {text}", LineKind.PLAIN
+def _also_broken(breaks: Sequence[Break]) -> str:
+    listed = [f"{needs(one)} ({counted(one.length, 'step')})" for one in breaks]
+    if len(listed) >= MAX_LISTED:
+        listed[MAX_LISTED - 1 :] = [f"and {len(listed) - MAX_LISTED + 1} more"]
+    return f"also broken {'; '.join(listed)}"
 
 
 def _scope_of_survival(frontier: Frontier, standing: Standing) -> str:
@@ -374,8 +335,8 @@ def _is_in_table(found: Break) -> bool:
 def describe_goal(standing: Standing) -> tuple[str, LineKind]:
     """Describe the result for a ``possible`` promise: the faults that it needs, or those that were searched in vain."""
     if standing.outcome is Outcome.HOLDS:
-        faults = f" with {standing.needs.describe()}" if standing.needs else ""
-        return f"possible{faults.replace('any number of', 'enough')}", LineKind.PLAIN
+        text = f"possible with {standing.needs.describe()}" if standing.needs else "reached in some run"
+        return text.replace("any number of", "enough"), LineKind.PLAIN
     if not standing.breaks:
         return f"undecided: {standing.why}" if standing.why else "not seen yet", LineKind.UNDECIDED
     first, tried = standing.breaks[0], _each_kind(standing.unreached)
@@ -405,30 +366,23 @@ def _why_undecided(frontier: Frontier, standing: Standing) -> str:
         return f"undecided: {AUDIT_FAILED}"
     if frontier.check.timing is not None and standing.property.kind not in DECIDED:
         return "undecided: time bounds apply only to promises about states and steps"
-    if standing.boundary_note and standing.outcome is Outcome.UNKNOWN and not standing.why:
-        return f"undecided: {standing.boundary_note}"
-    if frontier.stuck_call:
-        return f"undecided: {frontier.stuck_call}"
-    if standing.why:
-        return f"undecided: {standing.why}"
+    if reason := frontier.stuck_call or standing.why or standing.boundary_note:
+        return f"undecided: {reason}"
     if not frontier.checks:
         return "undecided: no check finished within the limits"
     status = "undecided within the protocol's assumptions" if standing.known_limits else "undecided"
-    if standing.known_limits and _exceeded_assumptions(frontier):
-        return f"{status}: the search started with more faults than they allow"
     if frontier.ended_by is Ending.BUG:
         return f"{status}: the search ended soon after finding a bug"
-    if frontier.growth is not None or standing.known_limits:
-        return f"{status}: no violation in the states that were searched"
-    return "undecided: no violation in a sample, but there are too many states to search them all"
+    return f"{status}: no violation in the states that were searched"
 
 
 def cause(found: Break) -> str:
     """Describe a break: its faults, the length of its counterexample, and the reason."""
     if found.verdict.path is None:
         return _size(found)
-    trace = trace_of(found)
-    return f"{_size(found)}: {trace.sentence if trace is not None else 'there was no time or memory to replay the run'}"
+    if (trace := trace_of(found)) is None:
+        return f"{_size(found)}: there was no time or memory to replay the run"
+    return f"{_size(found)}: {without_name(found.verdict.property, trace.sentence, 'it')}"
 
 
 def needs(found: Break) -> str:
@@ -513,12 +467,9 @@ def visited_lines(frontier: Frontier) -> Iterator[str]:
     checks, states = counted(frontier.checks, "check"), counted(frontier.states, "state")
     yield f"{checks}, {states} in all, in {frontier.seconds:.1f} s"
     if frontier.grown and frontier.mistakes:  # otherwise the sizes are listed as covered
-        sizes = [f"{name.lstrip('_').replace('_', ' ')} = {value}" for name, value in frontier.grown.items()]
-        yield f"also searched completely, without faults: {enumerated(sizes, 'and')}"
+        yield f"also searched completely, without faults: {_describe_grown(frontier)}"
     yield from obstacle_lines(frontier)
-    if frontier.is_interrupted:
-        yield "interrupted before the search was finished"
-    elif frontier.ended_by in _ENDINGS:
+    if frontier.ended_by in _ENDINGS:
         yield _ENDINGS[frontier.ended_by].format(work=_larger_budget(frontier))
 
 
@@ -569,17 +520,15 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     if may_be_endless or frontier.unconfirmed or not (exceeded or (undecided and not frontier.mistakes)):
         return
     system = frontier.check.system
-    network, timeouts = _environment_arguments(system)
-    options = [*network, *timeouts, *fairness_arguments(system)]
+    options = [*_environment_arguments(system), *_parameter_arguments(system)]
     is_goal = all(prop.kind is PropertyKind.POSSIBLE for prop in undecided)
-    options += _parameter_arguments(system)
     for kind, budget in fault_budgets(system):
         count = exceeded.get(kind, budget.count)
         if kind == "restarts":
             count = min(count, exceeded.get("crashes", count))
         is_kept = bool(exceeded) or is_goal or not FAULTS[kind].is_on_request
         if (count and is_kept) or kind == "heals":
-            options += [f"--{kind}", f"{count}:{','.join(budget.only)}".removesuffix(":")]
+            options += [f"--{kind}", format_budget(evolve(budget, count=count))]
     copies = _copies_arguments(system)
     if exceeded:
         options += ["--climb"]
@@ -612,25 +561,9 @@ def advise_on_switches(frontier: Frontier) -> Iterator[str]:
             yield f"the search has flipped a switch; to check only its default, add {option} --climb"
 
 
-def advise_on_waits(frontier: Frontier) -> Iterator[str]:
-    """Yield how to decide the promises whose waits were too many to follow, unless a bug comes first."""
-    notes = [standing.boundary_note for standing in frontier.standings if standing.is_partial]
-    if TOO_MANY_WAITS in notes and not frontier.mistakes:
-        yield "for fewer waits, set a smaller --bound or limit the open requests; either checks fewer runs"
-
-
 def whole_search_command(check: Check, words: Sequence[str], promises: Sequence[str]) -> str:
     """Return the command for the automatic search of the instance that a single check without faults has had."""
-    system = check.system
-    network, timeouts = _environment_arguments(system)
-    options = [
-        *_parameter_arguments(system),
-        *network,
-        *timeouts,
-        *fairness_arguments(system),
-        *_copies_arguments(system),
-        *bound_arguments(system),
-    ]
+    options = _instance_arguments(check.system)
     if options:
         options.append("--climb")
     selected = [word for promise in promises for word in ("-p", promise)]
@@ -639,10 +572,14 @@ def whole_search_command(check: Check, words: Sequence[str], promises: Sequence[
 
 def break_command(found: Break, words: Sequence[str], options: Sequence[str]) -> str:
     """Return the single check that reproduces a break, with some further options."""
-    system = found.check.system
-    network, timeouts = _environment_arguments(system)
-    environment = [*network, *timeouts, *fairness_arguments(system)]
-    return command_line(["everyway", "check", *words, *environment, *_check_arguments(found), *options])
+    check = found.check
+    budgets = [(kind, budget) for kind, budget in fault_budgets(check.system) if budget or kind == "heals"]
+    faults = [word for kind, budget in budgets for word in (f"--{kind}", format_budget(budget))]
+    if not faults and isinstance(check.system, System):
+        faults = ["--crashes", "0"]  # this selects a single check
+    instance = _instance_arguments(check.system)
+    promise = check.word_for(found.verdict.property.name)
+    return command_line(["everyway", "check", *words, *instance, *faults, "-p", promise, *options])
 
 
 def recheck_command(frontier: Frontier, words: Sequence[str], same_search: str, deadline: float) -> str:
@@ -663,34 +600,39 @@ def commands(frontier: Frontier, words: Sequence[str], output: Sequence[str] = (
 
     ``output`` has options for the output of ``check`` and ``strength``; ``timing`` does not take them.
     """
-    network, timeouts = _environment_arguments(frontier.check.system)
-    words, environment = [*words, *network], [*timeouts, *fairness_arguments(frontier.check.system)]
+    system = frontier.check.system
     shown = bugs_to_show(frontier)[:1]
     others = [standing.despite_repairs for standing in frontier.standings if standing.despite_repairs]
     others += [one for standing in frontier.standings for one in standing.breaks]
     others = [one for one in others if one not in shown]
     for one in others[: MAX_LISTED - 1]:
-        options = [*timeouts, *fairness_arguments(one.check.system), *_check_arguments(one)]
-        yield command_line(["everyway", "check", *words, *options, *output])
-    timed = timing_break(frontier)
-    if timed is not None:
+        yield break_command(one, words, output)
+    if (timed := timing_break(frontier)) is not None:
         promise = timed.check.word_for(timed.verdict.property.name)
-        yield command_line(["everyway", "timing", *words, "-p", promise])
+        yield command_line(["everyway", "timing", *words, *_network_arguments(system), "-p", promise])
     if not frontier.mistakes and frontier.standings:  # promises that hold may be too weak
-        yield command_line(
-            ["everyway", "strength", *words, *environment, *outside_arguments(frontier.check), *output]
-        )
+        options = [*_environment_arguments(system), *outside_arguments(frontier.check), *output]
+        yield command_line(["everyway", "strength", *words, *options])
 
 
-def _environment_arguments(system: TransitionSystem) -> tuple[list[str], list[str]]:
-    """Return the options for the network and for the timeouts, where they differ from the protocol's own."""
+def _instance_arguments(system: TransitionSystem) -> list[str]:
+    """Return the options that repeat everything about a system except its faults."""
+    options = [*_environment_arguments(system), *_parameter_arguments(system)]
+    return [*options, *_copies_arguments(system), *bound_arguments(system)]
+
+
+def _environment_arguments(system: TransitionSystem) -> list[str]:
+    """Return the options for the network, the timeouts and the fairness, where they differ from the protocol's own."""
     if not isinstance(system, System):
-        return [], []
-    own = System(system.protocol)
-    return (
-        [] if system.network is own.network else ["--network", system.network.value],
-        ["--timeouts", system.timeouts.value] if system.overrides_timeouts else [],
-    )
+        return []
+    timeouts = ["--timeouts", system.timeouts.value] if system.overrides_timeouts else []
+    return [*_network_arguments(system), *timeouts, *fairness_arguments(system)]
+
+
+def _network_arguments(system: TransitionSystem) -> list[str]:
+    if not isinstance(system, System) or system.network is System(system.protocol).network:
+        return []
+    return ["--network", system.network.value]
 
 
 def timing_lines(found: tuple[str, tuple[str, ...]] | None) -> Iterator[str]:
@@ -735,17 +677,3 @@ def _parameter_arguments(system: TransitionSystem) -> Iterator[str]:
 
 def _copies_arguments(system: TransitionSystem) -> list[str]:
     return ["--copies", str(system.copies)] if isinstance(system, System) and system.copies else []
-
-
-def _check_arguments(found: Break) -> Iterator[str]:
-    yield from _parameter_arguments(found.check.system)
-    yield from _copies_arguments(found.check.system)
-    yield from bound_arguments(found.check.system)
-    budgets = [
-        (kind, budget) for kind, budget in fault_budgets(found.check.system) if budget or kind == "heals"
-    ]
-    for kind, budget in budgets:
-        yield from (f"--{kind}", f"{budget.limit}:{','.join(budget.only)}".removesuffix(":"))
-    if not budgets and isinstance(found.check.system, System):
-        yield from ("--crashes", "0")  # this selects a single check
-    yield from ["-p", found.check.word_for(found.verdict.property.name)]

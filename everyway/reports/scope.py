@@ -83,20 +83,11 @@ def _rules_of_protocol(
     if system.networks != {Network.BAG} and system.networks.isdisjoint(_FAULTY_NETWORKS):
         rules.append(system.network_conditions)
     if system.copies is not None or COPY_WITHHELD.code in codes:
-        rules.append(
-            _describe_copies(system, is_short) + (", searched only in part" if FEWER_COPIES in codes else "")
-        )
+        rule = "a message is not resent while it is still in flight"
+        if not system.merges_copies and system.copy_bound != 1:
+            rule = f"at most {system.copy_bound} copies of a resent message are in flight"
+        rules.append(f"{rule}, searched only in part" if FEWER_COPIES in codes else rule)
     return rules
-
-
-def _describe_copies(system: System, is_short: bool) -> str:
-    if system.merges_copies or system.copy_bound == 1:
-        return (
-            "no resend of a message in flight"
-            if is_short
-            else "a message is not resent while it is still in flight"
-        )
-    return f"at most {system.copy_bound} copies of a resent message are in flight"
 
 
 def _explain_fairness(clause: str) -> str:

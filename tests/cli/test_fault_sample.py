@@ -54,7 +54,7 @@ class Fragile(Payment):
     [
         ("--search dfs", ""),
         ("--max-depth 20 -p non-blocking", " -p non-blocking"),
-        ("--participants 1 --network fifo", " --participants 1 --network fifo --climb"),
+        ("--participants 1 --network fifo", " --network fifo --participants 1 --climb"),
     ],
 )
 def test_an_option_does_not_hide_that_2pc_blocks(everyway, options, kept):

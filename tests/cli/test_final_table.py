@@ -1,5 +1,7 @@
 """Plain ``check`` prints its table as soon as it is final, and leaves out what says nothing."""
 
+import re
+
 import pytest
 from attrs import frozen
 from testkit.planning import keep_stages
@@ -7,6 +9,7 @@ from testkit.planning import keep_stages
 from everyway import Node, Protocol, always, assume, parameter, recoverable
 from everyway.automatic.frontier.planning import plan
 from everyway.cli.terminal import results
+from everyway.counterexamples.explaining.explanation import Explanation
 
 
 class Member(Node): ...
@@ -87,6 +90,20 @@ def test_a_known_limit_of_the_library_has_no_run_if_most_nodes_are_down(
     text = report(everyway, promise)
     assert (f"! {promise}: violated by" in text) == is_drawn
     assert " ".join(text.split()).endswith(f'{limit} "{promise}", as the model declares.')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("is_known_wrong", "drawn"), [(False, "! all up"), (True, "✗ few")])
+def test_a_library_model_draws_one_run_if_a_bug_follows_a_known_limit(
+    everyway, monkeypatch, is_known_wrong, drawn
+):
+    monkeypatch.setattr("everyway.explorer.check.Check.is_of_library_model", True)
+    monkeypatch.setattr(
+        "everyway.cli.frontier_summary.explain_variant", lambda _: Explanation("", is_known_wrong)
+    )
+    text = report(everyway, "all up", "few")
+    assert re.findall(r"^(.*): violated ", text, re.MULTILINE) == [drawn]
+    assert text.endswith('Bug found: "few" is broken without faults (members = 4).\n')
 
 
 class Fragile(Protocol):

@@ -180,7 +180,7 @@ def test_a_search_without_a_bug_reports_its_extent():
     )
     assert extent_sections(stopped) == {
         "covered": ["no faults"],
-        "next": ["not covered: 1 loss; 1 duplicate; 1 crash; 1 partition"],
+        "not covered": ["1 loss; 1 duplicate; 1 crash; 1 partition"],
     }
 
 

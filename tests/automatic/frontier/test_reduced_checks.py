@@ -26,7 +26,7 @@ from everyway.api.frontier import trace_of
 from everyway.automatic.frontier.frontier import Size
 from everyway.automatic.frontier.planning import plan, requests
 from everyway.automatic.frontier.space.axes import ANY
-from everyway.reports.frontier_wording import describe_beyond_table
+from everyway.reports.frontier_wording import describe_sizes, survived
 
 
 def search(model, *properties, max_work=1, **options):
@@ -100,9 +100,8 @@ def test_a_larger_size_is_covered_with_faults():
 
     found = search(Few(), max_work=5)
     assert found["was sent"].sizes == (Size("items", 2, found.kinds, is_unlimited=True),)
-    assert describe_beyond_table(found, found["was sent"]) == (
-        "any number of faults together; up to items = 2 with any number of faults"
-    )
+    assert survived(found["was sent"], found.kinds) == "survives any number of faults"
+    assert describe_sizes(found, found["was sent"]) == "up to items = 2 with any number of faults"
 
 
 @frozen

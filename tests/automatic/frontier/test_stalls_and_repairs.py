@@ -107,7 +107,9 @@ def test_plain_check_says_that_a_heal_ends_the_stall_and_still_decides_restarts(
 def test_a_node_that_stays_down_hides_no_stall(monkeypatch):
     found = {model: search(model) for model in (Right, Wrong)}
     assert "stalls" not in describe_outcome(found[Right])
-    assert describe_outcome(found[Wrong]).endswith("; it also stalls after 1 lost message.")
+    assert describe_outcome(found[Wrong]).startswith(
+        'Bug found: "ends" stalls after 1 lost message, and 1 crash breaks it'
+    )
     assert cell(found[Wrong]["ends"], "losses").text == "stalls at 1"
     monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: found[type(model)])
     comparison = compare(Right(), Wrong(), within="10m")
