@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 CHECKOUT = Path(__file__).resolve().parent.parent
+STALLS = "explorer/safeguards/stalls"
 
 
 class Area(NamedTuple):
@@ -136,6 +137,44 @@ AREAS = {
             "tests/explorer/safeguards/stalls",
             "tests/automatic/frontier/test_bounding.py",
         ],
+    ),
+    "loops": Area(
+        [f"{STALLS}/{name}.py" for name in ("loops", "fair_runs", "waiting_runs", "persistence")],
+        [f"tests/{STALLS}/test_loops.py"],
+    ),
+    "heals": Area(
+        [f"{STALLS}/long_partitions.py", f"{STALLS}/examination.py"],
+        [f"tests/{STALLS}/test_{name}.py" for name in ("long_partitions", "loops", "goal_waits")],
+    ),
+    "numbered": Area(
+        [
+            "language/semantics/numbered_cycles.py",
+            "language/semantics/shape*.py",
+            "explorer/engines/tables/numbered_cycles.py",
+            f"{STALLS}/numbered_traffic.py",
+            "explorer/decide/numbered_search.py",
+        ],
+        [
+            "tests/language/test_shapes.py",
+            f"tests/{STALLS}/test_numbered_traffic.py",
+            "tests/oracle/test_numbered_cycles_against_twins.py",
+        ],
+    ),
+    "tried-bound": Area(
+        ["explorer/conclusion/bound_trial.py", "everyway/api/growth_trial.py"],
+        ["tests/api/test_bound_trial.py"],
+    ),
+    "depth": Area(
+        ["everyway/api/depth_bound.py", "explorer/engines/tables/quiescence.py"],
+        ["tests/api/test_depth_bound.py"],
+    ),
+    "orders": Area(
+        ["language/purity/order_reads.py", "language/purity/equality.py"],
+        ["tests/language/test_mapping_order.py"],
+    ),
+    "rounds": Area(
+        ["everyway/automatic/rounds/*.py", "everyway/automatic/frontier/planning/stages/rounds.py"],
+        ["tests/automatic/rounds", "tests/automatic/frontier/test_rounds_in_the_plan.py"],
     ),
 }
 EXEMPT = {
