@@ -125,7 +125,7 @@ def early_end(monkeypatch):
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_WORK", 0)
 
 
-@pytest.mark.parametrize("assertion", [assert_holds, pytest.param(assert_survives, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
 def test_a_lasting_stall_fails_an_assertion_with_its_run_and_the_bound(early_end, assertion):
     with pytest.raises(
         CounterexampleFound, match=r"no progress.*\n.*bound=\{'client.attempt': 3\}"

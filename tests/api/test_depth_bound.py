@@ -4,9 +4,10 @@ import random
 
 import pytest
 from attrs import frozen
-from testkit.automata import REPLY, Automata, Automaton, automata, in_phase
+from testkit.automata import RAISE, REPLY, Automata, Automaton, automata, in_phase
 
 from everyway import Limits, Outcome, UsageError, check, eventually, every_step, never, possible, recoverable
+from everyway.explorer.safeguards.audit import Audit
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds
 
 pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
@@ -115,6 +116,31 @@ def test_a_timeout_in_a_livelock_across_the_limit_is_found_or_fails_the_assertio
     settle_only_by(monkeypatch, "rest", "early")
     monkeypatch.setattr("everyway.explorer.engines.tables.search.MAX_STATES_BEYOND_DEPTH", 2)
     with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
+        assert_holds(system, PATIENT, up_to_depth=2)
+
+
+def test_an_error_beyond_the_depth_rules_out_no_timeout(monkeypatch):
+    settle_only_by(monkeypatch, *WAYS)
+    system = automata([*CHAIN, (5, "choice", RAISE)], TIMER)
+    monkeypatch.setattr(
+        "everyway.explorer.decide.audited_search.audit",
+        lambda system, search, verdicts, *_, **__: Audit(verdicts),
+    )  # its look-ahead would raise the error
+    with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
+        assert_holds(system, PATIENT, up_to_depth=2)
+
+
+def test_a_search_of_all_states_that_does_not_finish_rules_out_no_timeout(monkeypatch):
+    settle_only_by(monkeypatch, "whole")
+    with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
+        assert_holds(automata(CHAIN, TIMER), PATIENT, up_to_depth=2, max_states=4)
+
+
+def test_a_retry_cycle_across_the_limit_is_no_rest(monkeypatch):
+    settle_only_by(monkeypatch, "rest")
+    retries = tuple((phase, "timeout", (phase + 1) % 6) for phase in range(6))
+    system = Automata((Automaton(retries), Automaton(tuple(TIMER), awaited=("A",))))
+    with pytest.raises(CounterexampleFound):
         assert_holds(system, PATIENT, up_to_depth=2)
 
 

@@ -4,7 +4,7 @@ import builtins
 from collections.abc import Set
 
 import pytest
-from attrs import astuple, frozen
+from attrs import astuple, field, frozen
 
 from everyway import (
     Message,
@@ -145,6 +145,28 @@ def test_the_maximum_of_incomparable_sets_reads_the_order():
         check(read(Client(), (frozenset("x"), frozenset("y"))), no_stale_read)
 
 
+def test_a_converter_may_read_the_order():
+    @frozen
+    class Converting(Client):
+        replies: frozendict = field(converter=lambda replies: frozendict(replies), default=frozendict())
+
+    with pytest.raises(ModelError, match=REFUSAL):
+        check(read(Converting()), no_stale_read)
+
+
+def test_only_the_order_of_a_mapping_is_merged():
+    @frozen
+    class Listing(Node):
+        replies: tuple = durable(())
+
+        @on(Reply)
+        def collect(self, reply):
+            return self.become(replies=(1 if reply.version == 1 else True,))
+
+    with pytest.raises(ModelError, match=r"Listing\.replies"):
+        check(read(Listing()), always(lambda world: len(world["client"].replies) < 2))
+
+
 def test_a_step_that_changes_only_the_order_is_refused():
     @frozen
     class Rotating(Node):
@@ -185,6 +207,12 @@ def loops_over_a_copy(node):
     return None
 
 
+def updates_a_copy(node):
+    copy = dict(node.replies)
+    copy = copy | {"c": 3}
+    return len(copy)
+
+
 def matches(node):
     match node:
         case Client(replies=found):
@@ -200,6 +228,7 @@ def matches(node):
         (lambda node: sorted(node.replies.items())[0], False),
         (lambda node: sum(value > 1 for value in node.replies.values()), False),
         (lambda node: node.become(replies=frozendict({**node.replies, "a": 1})), False),
+        (updates_a_copy, False),
         (lambda node: node.replies, True),
         (lambda node: tuple(node.replies | {"c": 3}), True),
         (lambda node: max(node.replies, key=node.replies.get), True),

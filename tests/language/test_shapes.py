@@ -41,6 +41,11 @@ def test_a_number_that_wraps_or_counts_down_does_not_grow(run):
     assert not GrowingFields.of(run[:5])
 
 
+@pytest.mark.parametrize(("pause", "grows"), [(10, True), (50, False)])
+def test_a_field_grows_if_it_still_rises_in_the_second_half_of_a_run(run, pause, grows):
+    assert bool(GrowingFields.of(run + run[-1:] * pause)) is grows
+
+
 @pytest.mark.parametrize(
     ("change", "is_equal"),
     [

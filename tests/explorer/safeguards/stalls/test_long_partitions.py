@@ -6,6 +6,7 @@ import pytest
 from attrs import evolve, frozen
 
 from everyway import (
+    Envelope,
     Fairness,
     Message,
     Node,
@@ -112,6 +113,31 @@ def test_a_design_that_fails_only_after_a_long_partition_stalls(heals_first, mod
     assert verdict.unconfirmed.verdict.path[-1].state["client"].attempt >= min(model.tries, model.window)
 
 
+def test_a_long_partition_that_begins_after_a_handshake_stalls(heals_first):
+    class Hello(Message): ...
+
+    @frozen
+    class Invited(Client):
+        is_invited: bool = durable(False)
+
+        @on(Hello)
+        def join(self):
+            return self.become(is_invited=True)
+
+        @timeout
+        def retry(self):
+            return super().retry() if self.is_invited else None
+
+    class Handshake(Retries):
+        def nodes(self):
+            return {"client": Invited(100), "server": Server(NEVER)}
+
+        def in_flight(self):
+            return [Envelope("server", "client", Hello())]
+
+    assert verdict_on(Handshake()).has_stalled
+
+
 @pytest.mark.slow
 def test_the_run_after_a_long_partition_is_real(heals_first):
     report = check(Retries(tries=60), FINISHES, bound="client.attempt=2", partitions=1)
@@ -127,7 +153,7 @@ def test_a_partition_that_need_not_heal_is_not_healed(heals_first):
     assert verdict_on(Retries(), fairness="heals=none").has_stalled
 
 
-@pytest.mark.parametrize("engine", ["tables", "reference"])
+@pytest.mark.parametrize("engine", ["auto", "reference"])
 def test_waits_that_are_still_too_many_are_followed_from_a_smaller_bound(
     monkeypatch, heals_first, short_partitions, engine
 ):

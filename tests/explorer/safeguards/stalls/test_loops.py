@@ -136,6 +136,16 @@ def test_a_livelock_whose_rounds_lengthen_is_shown_beside_a_longer_finite_wait(w
     assert (why == "no progress in 2,000 steps of a fair run beyond the bound") is (last_attempt == math.inf)
 
 
+@pytest.mark.parametrize("phases", [("waiting", "retrying"), ("retrying", "waiting")])
+def test_loops_are_looked_for_after_each_way_out_of_the_bound(only_loops, phases):
+    def steps(n, phase):
+        if phase == "start":
+            return {name: (3, name) for name in phases}
+        return {"go on": (n + 1, phase) if phase == "retrying" else DONE}
+
+    assert verdict_on(Phases(steps)).why == "no progress in 2,000 repetitions of a fair loop"
+
+
 def test_a_loop_that_ends_after_a_thousand_rounds_is_no_stall(only_loops):
     assert verdict_on(Attempts(1_000), eventually(is_done), bound="n=2").is_partial
 

@@ -4,7 +4,7 @@ import math
 import pickle
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway import (
     Envelope,
@@ -13,6 +13,7 @@ from everyway import (
     Observer,
     Outcome,
     Protocol,
+    System,
     assume,
     check,
     choice,
@@ -26,6 +27,10 @@ from everyway import (
 from everyway.api.frontier import trace_of
 from everyway.api.schedules import replay_schedule, spell
 from everyway.explorer import Check, Waits
+from everyway.explorer.control.time_limit import TimeLimit
+from everyway.explorer.safeguards.stalls import persistence
+from everyway.explorer.verdict import Stall
+from everyway.language.semantics.shapes import GrowingFields
 
 BOUND = "ticker.n=2"
 ROUTES = [{}, {"engine": "reference"}, {"reduce": True}, {"search": "dfs"}, {"engine": "diagrams"}]
@@ -131,7 +136,7 @@ def test_the_timer_fires_once_the_other_messages_have_arrived(ticker, route):
 def test_a_pass_states_that_own_steps_reset_no_timer(ticker):
     report = check(Watched(ticker), FIRES, bound=BOUND)
     assert (report.outcome, report["fires"].is_partial) == (Outcome.HOLDS, False)
-    assert "timeout-despite-traffic" in [finding.code for finding in report.findings]
+    assert "timeout-despite-traffic" in [finding.code for finding in report.findings if finding.is_assumption]
 
 
 @pytest.mark.parametrize(
@@ -179,6 +184,34 @@ def test_a_promise_that_sees_the_ignored_field_through_a_copy_stays_undecided():
     full = never(lambda world: (world["ticker"].flushed or 0) > 0, name="full")
     report = check(Watched(Flusher()), [empty, full], bound=BOUND)
     assert outcomes(report) == [Outcome.UNKNOWN, Outcome.VIOLATED]
+
+
+def test_the_steps_after_the_timeout_are_repeated_with_it():
+    @frozen
+    class Reporter(Flusher):
+        reported: int | None = durable(None)
+
+        @choice
+        def report(self):
+            return self.become(reported=self.flushed)
+
+    empty = never(lambda world: world["ticker"].reported == 0, name="empty")
+    assert check(Watched(Reporter()), empty, bound=BOUND)["empty"].waits is Waits.STARVED
+
+
+def test_a_state_with_a_choice_that_does_not_recur_is_in_no_cycle():
+    class Skipper(Ticker):
+        @choice
+        def skip(self):
+            return None if self.n else self.become(n=2)
+
+    system = System(Watched(Skipper()))
+    first = next(system.initial())
+    [start] = [after for action, after in system.steps_without_lookahead(first) if action.handler == "put"]
+    [later] = [after for action, after in system.steps_without_lookahead(start) if action.handler == "skip"]
+    numbered = system.ignoring(system.new_numbered_cycles(GrowingFields()).widened([later]).growing)
+    fires = [any(action.is_late for action, _ in numbered.steps(world)) for world in (start, later)]
+    assert fires == [False, True]
 
 
 def test_a_promise_that_sees_the_rounds_through_an_observer_stays_undecided():
@@ -278,6 +311,17 @@ class Successor(Watch):
 def test_a_field_that_grows_only_after_the_timeout_is_ignored_too():
     again = never(lambda world: world["watch"].fired_again, name="again")
     assert check(Watched(watch=Successor()), again, bound=f"{BOUND},watch.n=2")["again"].length == 3
+
+
+def test_a_starved_timer_is_no_lasting_stall(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.decide.procedure.MAX_NUMBERED_STATES", 0)
+    monkeypatch.setattr(persistence, "MIN_INCREASES", 10)
+    monkeypatch.setattr(persistence, "MIN_WORK", 0)
+    report = check(Watched(), FIRES, bound=BOUND)
+    verdict = report["fires"]
+    run = evolve(verdict.unconfirmed.verdict, stall=Stall(timer=next(iter(report.statistics.waiting_timers))))
+    assert persistence.persists(evolve(run, stall=Stall()), report.system, TimeLimit())
+    assert not persistence.persists(run, report.system, TimeLimit())
 
 
 def test_a_second_search_that_is_too_large_leaves_the_timer_starved(monkeypatch):
