@@ -99,6 +99,7 @@ AREAS = {
             "tests/explorer/conclusion/test_doubts.py",
             "tests/explorer/conclusion/test_repetition_rules.py",
             "tests/explorer/conclusion/test_conclusion_rules.py",
+            "tests/invariants/test_needs.py",
             "tests/api/test_more_copies.py",
         ],
     ),
@@ -140,7 +141,7 @@ AREAS = {
     ),
     "loops": Area(
         [f"{STALLS}/{name}.py" for name in ("loops", "fair_runs", "waiting_runs", "persistence")],
-        [f"tests/{STALLS}/test_loops.py"],
+        [f"tests/{STALLS}/test_loops.py", f"tests/{STALLS}/test_numbered_traffic.py"],
     ),
     "heals": Area(
         [f"{STALLS}/long_partitions.py", f"{STALLS}/examination.py"],

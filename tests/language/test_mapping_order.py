@@ -154,17 +154,27 @@ def test_a_converter_may_read_the_order():
         check(read(Converting()), no_stale_read)
 
 
-def test_only_the_order_of_a_mapping_is_merged():
+def test_mappings_that_also_differ_in_a_value_are_not_merged():
     @frozen
-    class Listing(Node):
-        replies: tuple = durable(())
-
+    class Flagging(Client):
         @on(Reply)
-        def collect(self, reply):
-            return self.become(replies=(1 if reply.version == 1 else True,))
+        def collect(self, reply, sender):
+            return self.become(replies=self.replies | {sender: True if self.replies else 1})
 
-    with pytest.raises(ModelError, match=r"Listing\.replies"):
-        check(read(Listing()), always(lambda world: len(world["client"].replies) < 2))
+    with pytest.raises(ModelError, match=r"Flagging\.replies"):
+        check(read(Flagging()), always(lambda world: len(world["client"].replies) < 3))
+
+
+def test_a_handler_of_the_library_may_read_the_order(monkeypatch):
+    @frozen
+    class Inherited(Client): ...
+
+    @frozen
+    class Own(Inherited): ...
+
+    monkeypatch.setattr(Inherited, "__module__", "everyway.models.paxos")
+    with pytest.raises(ModelError, match=REFUSAL):
+        check(read(Own()), no_stale_read)
 
 
 def test_a_step_that_changes_only_the_order_is_refused():

@@ -196,7 +196,11 @@ def test_the_steps_after_the_timeout_are_repeated_with_it():
             return self.become(reported=self.flushed)
 
     empty = never(lambda world: world["ticker"].reported == 0, name="empty")
-    assert check(Watched(Reporter()), empty, bound=BOUND)["empty"].waits is Waits.STARVED
+    full = never(lambda world: (world["ticker"].reported or 0) > 0, name="full")
+    assert outcomes(check(Watched(Reporter()), [empty, full], bound=BOUND)) == [
+        Outcome.UNKNOWN,
+        Outcome.VIOLATED,
+    ]
 
 
 def test_a_state_with_a_choice_that_does_not_recur_is_in_no_cycle():
