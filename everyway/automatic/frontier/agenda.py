@@ -31,7 +31,7 @@ from .knowledge.shrunk_violations import (
 )
 from .knowledge.withheld_copies import with_confirmed_goals
 from .planning.requests import Request
-from .planning.stages.minimising import simplifications, single_kinds_of
+from .planning.stages.minimising import simplifications, single_faults, single_kinds_of
 from .planning.state import CELL_WORK, PlanState
 from .space.configurations import Configuration, is_unlimited
 from .space.novelty_schedule import Attempt, ByRounds
@@ -143,11 +143,12 @@ class Agenda:
             self._state.novelty.record_exhausted(attempt, result.exhausted, result.effort.engine_work)
         if result.sample is not None:
             self._state.novelty.discard(attempt.bounds)
-            add = add_sampled_rounds if isinstance(attempt.strategy, ByRounds) else add_sample
-            self._minimise(
-                add(self._evidence, attempt.bounds.levels, result.sample, self._limits.deadline),
-                is_shrunk=True,
-            )
+            is_by_rounds = isinstance(attempt.strategy, ByRounds)
+            add = add_sampled_rounds if is_by_rounds else add_sample
+            violated = add(self._evidence, attempt.bounds.levels, result.sample, self._limits.deadline)
+            if is_by_rounds and violated is not None:
+                self.urgent.extend(single_faults(self._state, violated))
+            self._minimise(violated, is_shrunk=True)
             for config in open_doubts(self._evidence, result.sample.property_name):
                 self._repeat_with_more_copies(Request.sample(config))
 

@@ -22,6 +22,7 @@ from everyway import (
     recoverable,
     timeout,
 )
+from everyway.automatic.frontier import agenda
 from everyway.automatic.frontier.agenda import Agenda
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
@@ -66,6 +67,7 @@ class Election(Protocol):
 def only_rounds(monkeypatch):
     monkeypatch.setattr(plan, "STAGES", [plan.Stage("probes", rounds.sample_early)])
     monkeypatch.setattr(Agenda, "_minimise", lambda *_, **__: None)
+    monkeypatch.setattr(agenda, "single_faults", lambda *_: [])
 
 
 def search(model, promises=None, **options):
@@ -96,6 +98,11 @@ def test_a_run_has_only_faults_that_the_assumptions_allow(network, limits, fault
     found = search(Assuming(), network=network)
     assert (needed_faults(found), list(found.known_limits)) == (faults, [])
     assert found["close"].outcome is (Outcome.VIOLATED if faults else Outcome.UNKNOWN)
+
+
+def test_a_single_fault_is_reported_although_the_rounds_have_used_several(monkeypatch):
+    monkeypatch.setattr(plan, "STAGES", [plan.Stage("probes", rounds.sample_early)])
+    assert needed_faults(search(Election()))[0] == {"partitions": 1}
 
 
 @pytest.mark.usefixtures("only_rounds")

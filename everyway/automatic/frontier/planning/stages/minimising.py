@@ -28,6 +28,16 @@ def simplifications(state: PlanState, config: Configuration, *, is_shrunk: bool)
     return requests
 
 
+def single_faults(state: PlanState, config: Configuration) -> list[Request]:
+    """Return the checks that show whether one fault is enough, after a search by rounds has used more.
+
+    That search precedes the complete checks of the cells, and its shrunk run is only a local minimum.
+    """
+    if state.space.has_at_most_one_fault(config):
+        return []
+    return [Request(cell, MIN_SLICE_WORK, omits_progress=True) for cell in sorted(state.singles, key=sum)]
+
+
 def single_kinds_of(state: PlanState, config: Configuration, rises: float) -> list[Request]:
     """Return the checks that show whether one kind of fault is enough for a stall, whose run is not shrunk."""
     levels = [(axis, state.space.level(axis.name, config)) for axis in state.faults]
