@@ -16,6 +16,7 @@ from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, Unused, established
 from everyway.explorer.safeguards.copies import needs_copies
+from everyway.explorer.verdict import HEAL_SCOPE
 from everyway.invariants.machinery.needs import qualifier_of
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
@@ -194,7 +195,8 @@ def _other_runs(report: Report) -> list[str]:
 def _result(report: Report, verdict: Verdict, out: Console, *, is_verbose: bool) -> ResultLine:
     text = describe_verdict(report, verdict).removeprefix("possible: ")
     if verdict.outcome is Outcome.HOLDS and verdict.path is None and not is_verbose:
-        text = verdict.why if verdict.rests_on_boundary else qualifier_of(verdict.property)
+        scope = verdict.why.replace(HEAL_SCOPE, f"assuming that {HEAL_SCOPE}")
+        text = scope if verdict.rests_on_boundary else qualifier_of(verdict.property)
     elif verdict.outcome is Outcome.UNKNOWN and verdict.why == report.stopped:
         text = _established(report, verdict)
     if verdict.is_partial:

@@ -110,7 +110,7 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
                 "if participants may wait for a restart, list atomic_commit.with_recovery in promises() instead. That "
                 "does not check whether they block while a node is down or the network is split"
             )
-        elif _excuses_restarts(system, standing):
+        elif not (bugs or stalls) and _excuses_restarts(system, standing):
             yield (
                 f'"{claim_of(prop)}" fails although the node restarts, but the model excuses all crashes. '
                 "To count that as a bug, remove crashes=0 from assumes"
