@@ -92,7 +92,7 @@ def members(path, kind):
 def api():
     from everyway import models
 
-    aliases = {"claims", "language"}
+    aliases = {"catalogue", "claims", "language"}
     names = aliases | {one.name for one in pkgutil.iter_modules(models.__path__)}
     library = [f"everyway.models.{name}" for name in sorted(names)]
     for name in MODULES + library:
