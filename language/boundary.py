@@ -18,7 +18,7 @@ from everyway.support.errors import EverywayError, ModelError, describe_failure
 from everyway.support.truth_value import is_numpy_bool
 
 from .semantics.bound import NO_BOUND, Bound, StateParts
-from .semantics.configuration import Configuration
+from .semantics.definition import SystemDefinition
 from .shared import Shared, layout_of
 
 
@@ -70,7 +70,7 @@ _shared_bounds: dict[int, Bound] = {}
 
 def bound_of(system: Any) -> Bound:
     """Return the bound of a system; the empty one if it has none."""
-    if isinstance(system, Configuration):
+    if isinstance(system, SystemDefinition):
         return system.bound
     return _shared_bounds.get(id(system), NO_BOUND)
 
@@ -83,7 +83,7 @@ def bounded_copy(model: Shared, bound: Bound) -> Shared:
     return other
 
 
-def parts_of(system: Configuration | Shared) -> StateParts:
+def parts_of(system: SystemDefinition | Shared) -> StateParts:
     """Return the parts of a system's states that a bound can name."""
     if isinstance(system, Shared):
         return StateParts(layout_of(system)[0])

@@ -67,6 +67,7 @@ CURRENT_PATHS = {
     "everyway.explorer.reference_graph": "everyway.explorer.engines.reference.graph",
     "everyway.explorer.searching": "everyway.explorer.engines.bounded_search",
     "everyway.explorer.tables.checkpoint": "everyway.explorer.engines.tables.checkpoints.checkpoint",
+    "everyway.language.semantics.configuration": "everyway.language.semantics.definition",
 }
 """The current path of each module or package, by its former path."""
 ALIASES = {

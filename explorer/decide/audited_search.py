@@ -21,7 +21,7 @@ from everyway.explorer.safeguards.audit import Audit, audit
 from everyway.explorer.safeguards.copies import confirm_error
 from everyway.explorer.safeguards.undeliverable import real_verdicts
 from everyway.explorer.verdict import Outcome, Verdict
-from everyway.language.semantics.configuration import UndeliverableCap
+from everyway.language.semantics.definition import UndeliverableCap
 from everyway.language.system import System
 from everyway.language.transition_system import recording_rules
 from everyway.support.errors import ModelError

@@ -24,7 +24,7 @@ from everyway.explorer.control.deadline import try_until
 from everyway.language.action import Action
 from everyway.language.boundary import bound_of, boundary_of, parts_of
 from everyway.language.semantics.bound import MESSAGES, Bound, Measure, size_of
-from everyway.language.semantics.configuration import UndeliverableCap
+from everyway.language.semantics.definition import UndeliverableCap
 from everyway.language.shared import Shared
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, initial_nodes, with_bound

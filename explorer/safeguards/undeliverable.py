@@ -28,7 +28,7 @@ from everyway.invariants.machinery.fair_runs import closes_loop, unfairness
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.invariants.machinery.traps import confirm_trap
 from everyway.language.fairness import fairness_classes
-from everyway.language.semantics.configuration import UndeliverableCap
+from everyway.language.semantics.definition import UndeliverableCap
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.runs import Transition, follow
 from everyway.language.semantics.undeliverable import without_undeliverable

@@ -16,7 +16,7 @@ from everyway.language.finding import Finding
 from everyway.language.message import NodeId
 from everyway.language.world import Timer, World
 
-from .configuration import Configuration
+from .definition import SystemDefinition
 
 TIMEOUTS_BOUNDED = Finding(
     "timeouts-bounded", "up to 2 timeouts fire together, although more were due", is_assumption=True
@@ -30,7 +30,7 @@ def timer_of(action: Action) -> Timer:
 
 
 def still_due(
-    system: Configuration, timers: Iterable[Timer], fired: NodeId | None = None
+    system: SystemDefinition, timers: Iterable[Timer], fired: NodeId | None = None
 ) -> frozenset[Timer]:
     """Return those of some due timers that may follow a timeout of the node ``fired``.
 
@@ -48,7 +48,7 @@ def without_due(world: World) -> World:
 
 
 def record_due(
-    system: Configuration, before: World, action: Action, after: World, timers: Iterable[Timer]
+    system: SystemDefinition, before: World, action: Action, after: World, timers: Iterable[Timer]
 ) -> World:
     """Return the target of a late timeout with a record of the other ``timers`` that were due.
 

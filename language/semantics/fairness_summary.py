@@ -11,7 +11,7 @@ from everyway.language.handler import Occasion
 from everyway.language.shared import Shared
 from everyway.support.naming import enumerated
 
-from .configuration import Configuration
+from .definition import SystemDefinition
 
 _OCCASIONS = {"choices": Occasion.CHOICE, "timeouts": Occasion.TIMEOUT, "suspicions": Occasion.SUSPICION}
 """The kinds of steps that occur only if a node has a handler for them."""
@@ -20,7 +20,7 @@ _OCCASIONS = {"choices": Occasion.CHOICE, "timeouts": Occasion.TIMEOUT, "suspici
 def summarize_fairness(system: Any) -> str:
     """Return the fairness of a system as text, without the kinds of steps that it has no handler for."""
     fairness = declared_fairness(system)
-    if isinstance(system, Configuration):
+    if isinstance(system, SystemDefinition):
         absent: dict[str, Any] = {
             kind: Strength.NONE for kind, occasion in _OCCASIONS.items() if not system.has_handlers(occasion)
         }

@@ -15,7 +15,7 @@ from everyway.language.message import Envelope, NodeId
 from everyway.language.node import Node, after_wipe
 from everyway.language.world import World
 
-from .configuration import Configuration
+from .definition import SystemDefinition
 from .handler_outcome import HandlerOutcome
 from .queries import query
 from .updates import (
@@ -31,7 +31,7 @@ from .updates import (
 )
 
 
-def faults(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+def faults(system: SystemDefinition, world: World) -> Iterator[tuple[Action, World]]:
     """Yield the faults that the budget allows, except for premature timeouts and crashes within a step."""
     if has_left(world, "suspicions"):
         yield from _false_suspicions(system, world)
@@ -54,7 +54,7 @@ def faults(system: Configuration, world: World) -> Iterator[tuple[Action, World]
             yield from _wipes(system, world, name)
 
 
-def _false_suspicions(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+def _false_suspicions(system: SystemDefinition, world: World) -> Iterator[tuple[Action, World]]:
     suspect = partial(system.behaviour.on_suspicion, is_false=True)
     spent = spend_fault(world, "suspicions")
     for state, other in itertools.permutations(world.live(), 2):
@@ -63,7 +63,7 @@ def _false_suspicions(system: Configuration, world: World) -> Iterator[tuple[Act
                 yield from apply_outcome(system, spent, outcome, before=world)
 
 
-def _message_faults(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+def _message_faults(system: SystemDefinition, world: World) -> Iterator[tuple[Action, World]]:
     may_lose, may_duplicate = has_left(world, "losses"), has_left(world, "duplicates")
     if not (may_lose or may_duplicate):
         return
@@ -75,7 +75,9 @@ def _message_faults(system: Configuration, world: World) -> Iterator[tuple[Actio
                 yield from duplications(system, world, envelope)
 
 
-def duplications(system: Configuration, world: World, envelope: Envelope) -> Iterator[tuple[Action, World]]:
+def duplications(
+    system: SystemDefinition, world: World, envelope: Envelope
+) -> Iterator[tuple[Action, World]]:
     """Yield the ways in which the network may duplicate a message."""
     for number, more in enumerate(system.link(world, *envelope.ends).repeated(envelope)):
         copied = spend_fault(with_link(system, world, *envelope.ends, more), "duplicates")
@@ -83,21 +85,21 @@ def duplications(system: Configuration, world: World, envelope: Envelope) -> Ite
         yield with_observation(system, world, action, copied)
 
 
-def losses(system: Configuration, world: World, envelope: Envelope) -> Iterator[tuple[Action, World]]:
+def losses(system: SystemDefinition, world: World, envelope: Envelope) -> Iterator[tuple[Action, World]]:
     """Yield the ways in which the network may lose a message."""
     for number, rest in enumerate(system.link(world, *envelope.ends).lost(envelope)):
         lost = spend_fault(with_link(system, world, *envelope.ends, rest), "losses")
         yield with_observation(system, world, Action(Kind.LOSS, envelope=envelope, outcome=number), lost)
 
 
-def crash(system: Configuration, world: World, name: NodeId) -> tuple[Action, World]:
+def crash(system: SystemDefinition, world: World, name: NodeId) -> tuple[Action, World]:
     """Return the step in which a node crashes."""
     after_failure = apply_crash(system, world, name)
     after_failure = with_changes(system, after_failure, endings(world[name], after_failure[name]))
     return with_observation(system, world, Action(Kind.CRASH, node=name), after_failure, name)
 
 
-def _wipes(system: Configuration, world: World, name: NodeId) -> Iterator[tuple[Action, World]]:
+def _wipes(system: SystemDefinition, world: World, name: NodeId) -> Iterator[tuple[Action, World]]:
     """Yield the steps in which a node restarts with an empty disk. If it is down, they also use a restart."""
     initial = after_wipe(world[name], system.starts[world.start][name])
     wiped = spend_fault(with_node(world, name, state=initial, is_up=True), "wipes")
@@ -127,7 +129,7 @@ def as_wipes(restarts: Sequence[HandlerOutcome], before: Node, initial: Node) ->
     ] or [HandlerOutcome(Action(Kind.WIPE, node=initial.id), initial, before)]
 
 
-def repairs(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+def repairs(system: SystemDefinition, world: World) -> Iterator[tuple[Action, World]]:
     """Yield the restarts and heals that the budget allows."""
     if has_left(world, "restarts") and not all(world.up):
         for name, _, is_up in nodes_with_status(world):
@@ -138,7 +140,7 @@ def repairs(system: Configuration, world: World) -> Iterator[tuple[Action, World
         yield from _heals(system, world)
 
 
-def restarts(system: Configuration, world: World, name: NodeId) -> Iterator[tuple[Action, World]]:
+def restarts(system: SystemDefinition, world: World, name: NodeId) -> Iterator[tuple[Action, World]]:
     """Yield the steps in which a crashed node restarts."""
     restarted = spend_fault(with_node(world, name, is_up=True), "restarts")
     recover = partial(system.behaviour.on_occasion, Occasion.RESTART)
@@ -149,7 +151,7 @@ def restarts(system: Configuration, world: World, name: NodeId) -> Iterator[tupl
         yield from apply_outcome(system, restarted, outcome, before=world)
 
 
-def _heals(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+def _heals(system: SystemDefinition, world: World) -> Iterator[tuple[Action, World]]:
     spent = world if system.faults.heals is None else spend_fault(world, "heals")
     if world.is_partitioned:
         yield with_observation(system, world, Action(Kind.HEAL), evolve(spent, cut_off=None))

@@ -11,7 +11,7 @@ from everyway.language.fairness import Fairness, Strength
 from everyway.language.world import World
 from everyway.support.naming import enumerated
 
-from .configuration import Configuration
+from .definition import SystemDefinition
 
 
 @frozen
@@ -25,7 +25,7 @@ class LastingFaults:
     @classmethod
     def of(cls, system: object, loop: Sequence[Any]) -> LastingFaults:
         """Return what lasts through all states of a loop, whether or not the budgets would allow a repair."""
-        if not isinstance(system, Configuration) or not loop:
+        if not isinstance(system, SystemDefinition) or not loop:
             return cls()
         worlds: Sequence[World] = loop
         down = [name for name in worlds[0].roster.names if not any(world.is_up(name) for world in worlds)]
@@ -35,7 +35,7 @@ class LastingFaults:
             is_split and system.fairness.heals is Strength.NONE,
         )
 
-    def repairable(self, system: Configuration, end: World) -> LastingFaults:
+    def repairable(self, system: SystemDefinition, end: World) -> LastingFaults:
         """Return those of the faults that the budgets still allow to be repaired in some state."""
         may_restart = end.faults_left("restarts") > 0
         may_heal = system.faults.heals is None or end.faults_left("heals") > 0

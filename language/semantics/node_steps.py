@@ -13,7 +13,7 @@ from everyway.language.message import Envelope, NodeId
 from everyway.language.node import Node
 from everyway.language.world import World
 
-from .configuration import Configuration
+from .definition import SystemDefinition
 from .handler_outcome import HandlerOutcome
 from .queries import query
 from .updates import (
@@ -25,11 +25,11 @@ from .updates import (
 )
 
 MAX_CACHED_STATES = 1 << 12
-"""The size at which ``Configuration.own_outcomes`` is cleared."""
+"""The size at which ``SystemDefinition.own_outcomes`` is cleared."""
 
 
 def ordinary_steps(
-    system: Configuration, world: World, *, with_interrupted: bool = True
+    system: SystemDefinition, world: World, *, with_interrupted: bool = True
 ) -> Iterator[tuple[Action, World]]:
     """Yield the steps other than timeouts, faults and repairs; by default also those that a crash interrupts."""
     for outcome in node_outcomes(system, world):
@@ -39,7 +39,7 @@ def ordinary_steps(
         yield from _drops(system, world)
 
 
-def node_outcomes(system: Configuration, world: World) -> Iterator[HandlerOutcome]:
+def node_outcomes(system: SystemDefinition, world: World) -> Iterator[HandlerOutcome]:
     """Yield the outcomes of choices, deliveries and true suspicions."""
     for name, state, is_up in nodes_with_status(world):
         if is_up and name in system.clocked:
@@ -60,7 +60,7 @@ def node_outcomes(system: Configuration, world: World) -> Iterator[HandlerOutcom
                     yield from query(world, suspect, state, other)
 
 
-def _drops(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+def _drops(system: SystemDefinition, world: World) -> Iterator[tuple[Action, World]]:
     """Yield the drops of messages to crashed nodes that can still restart.
 
     If a node stays down, it makes no difference whether a message to it is dropped.
@@ -79,7 +79,7 @@ def _drops(system: Configuration, world: World) -> Iterator[tuple[Action, World]
                 yield with_observation(system, world, action, with_link(system, world, *envelope.ends, rest))
 
 
-def outcomes_of(system: Configuration, world: World, name: NodeId) -> Iterator[HandlerOutcome]:
+def outcomes_of(system: SystemDefinition, world: World, name: NodeId) -> Iterator[HandlerOutcome]:
     """Yield the possible next steps of one node, allowing timeouts and suspicions at any time."""
     state = world[name]
     if not world.is_up(name):
@@ -95,7 +95,10 @@ def outcomes_of(system: Configuration, world: World, name: NodeId) -> Iterator[H
 
 
 def deliveries_to(
-    system: Configuration, world: World, name: NodeId, is_wanted: Callable[[Envelope], bool] = lambda _: True
+    system: SystemDefinition,
+    world: World,
+    name: NodeId,
+    is_wanted: Callable[[Envelope], bool] = lambda _: True,
 ) -> Iterator[HandlerOutcome]:
     """Yield the outcomes of the messages that one node can receive now, or of some of them."""
     if not world.is_up(name):
@@ -107,7 +110,7 @@ def deliveries_to(
 
 
 def outcomes_on(
-    system: Configuration, world: World, occasion: Occasion, state: Node
+    system: SystemDefinition, world: World, occasion: Occasion, state: Node
 ) -> tuple[HandlerOutcome, ...]:
     """Return the outcomes of a choice or a timeout."""
     key = occasion, id(state)

@@ -24,7 +24,7 @@ from everyway.language.world import Timer, World
 from everyway.support.errors import ModelError
 from everyway.support.naming import order_key
 
-from .configuration import Configuration
+from .definition import SystemDefinition
 from .due_timeouts import timer_of
 from .handler_outcome import HandlerOutcome
 from .livelocks import STEPS_PER_EXPANSION, BottomComponent
@@ -69,7 +69,7 @@ class NumberedCycles:
         growing: the fields to ignore.
     """
 
-    def __init__(self, system: Configuration, growing: GrowingFields) -> None:
+    def __init__(self, system: SystemDefinition, growing: GrowingFields) -> None:
         self._system = system
         self.growing = growing
         self.expansions = 0

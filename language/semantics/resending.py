@@ -13,11 +13,11 @@ from everyway.language.finding import COPY_WITHHELD, copies_bounded
 from everyway.language.message import Call, Envelope
 from everyway.language.world import World
 
-from .configuration import Configuration, TimeBounds
+from .definition import SystemDefinition, TimeBounds
 from .queries import query
 
 
-def copy_limit(system: Configuration, action: Action) -> int | None:
+def copy_limit(system: SystemDefinition, action: Action) -> int | None:
     """Return the number of copies in flight at which an unchanged node sends no more; None if it sends them all."""
     if action.envelope is None or system.protocol.merges_copies:
         return system.copy_bound
@@ -25,7 +25,7 @@ def copy_limit(system: Configuration, action: Action) -> int | None:
     return None if poll is None else max(system.copy_bound, poll.copies)
 
 
-def is_at_limit(system: Configuration, action: Action, envelope: Envelope, in_flight: int) -> bool:
+def is_at_limit(system: SystemDefinition, action: Action, envelope: Envelope, in_flight: int) -> bool:
     """Return whether a step withholds a message with this many copies in flight, if no time bounds apply."""
     if not in_flight or envelope.call is Call.ANSWER or system.is_kept(envelope):
         return False
@@ -35,7 +35,7 @@ def is_at_limit(system: Configuration, action: Action, envelope: Envelope, in_fl
     return limit is not None and in_flight >= limit
 
 
-def withheld_messages(system: Configuration, world: World, action: Action) -> list[Envelope]:
+def withheld_messages(system: SystemDefinition, world: World, action: Action) -> list[Envelope]:
     """Return the messages that a step withholds. The one that it has received is no longer in ``world``."""
     withheld = []
     for sent in action.sent:
@@ -49,12 +49,12 @@ def withheld_messages(system: Configuration, world: World, action: Action) -> li
     return withheld
 
 
-def note_withheld(system: Configuration) -> None:
+def note_withheld(system: SystemDefinition) -> None:
     """Record that a step has withheld a copy, so that the report says so."""
     system.applied_rules.add(COPY_WITHHELD if system.merges_copies else copies_bounded(system.copy_bound))
 
 
-def _has_bounded_rate(system: Configuration, bounds: TimeBounds, action: Action) -> bool:
+def _has_bounded_rate(system: SystemDefinition, bounds: TimeBounds, action: Action) -> bool:
     """Return whether only timers with a minimal period can repeat a step."""
     if action.envelope is None:
         return bounds.has_minimal_period(action)
@@ -62,7 +62,7 @@ def _has_bounded_rate(system: Configuration, bounds: TimeBounds, action: Action)
     return poll is not None and all(map(bounds.has_minimal_period, poll.sources))
 
 
-def _leaves_in_time(system: Configuration, bounds: TimeBounds, world: World, envelope: Envelope) -> bool:
+def _leaves_in_time(system: SystemDefinition, bounds: TimeBounds, world: World, envelope: Envelope) -> bool:
     """Return whether the copies of a message have a maximal delay, and nothing blocks their delivery or drop."""
     is_ordered = system.network_between(*envelope.ends).is_ordered
     queue = system.link(world, *envelope.ends).content() if is_ordered else (envelope,)

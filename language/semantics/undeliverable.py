@@ -21,17 +21,17 @@ from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Link, Network
 from everyway.language.world import World
 
-from .configuration import Configuration
+from .definition import SystemDefinition
 
 _RESTARTS, _LOSSES = FAULT_KINDS.index("restarts"), FAULT_KINDS.index("losses")
 
 
-def can_restart(system: Configuration, left: Sequence[int], name: NodeId) -> bool:
+def can_restart(system: SystemDefinition, left: Sequence[int], name: NodeId) -> bool:
     """Return whether the remaining budgets let a node restart."""
     return left[_RESTARTS] > 0 and system.may_strike("restarts", name)
 
 
-def relevant_copies(system: Configuration, left: Sequence[int], envelope: Envelope) -> float:
+def relevant_copies(system: SystemDefinition, left: Sequence[int], envelope: Envelope) -> float:
     """Return how many copies of a message can affect the steps while its receiver is down; ``inf`` if all can."""
     if envelope.call or system.is_kept(envelope) or system.is_timed or can_restart(system, left, envelope.to):
         return math.inf
@@ -44,7 +44,7 @@ def relevant_copies(system: Configuration, left: Sequence[int], envelope: Envelo
     return tested + losses
 
 
-def omits_copy(system: Configuration, link: Link, envelope: Envelope, relevant: float) -> bool:
+def omits_copy(system: SystemDefinition, link: Link, envelope: Envelope, relevant: float) -> bool:
     """Return whether a capped system omits a message because a link has all its relevant copies, and record that."""
     if system.undeliverable_cap is None or link.content().count(envelope) < relevant:
         return False
@@ -52,7 +52,7 @@ def omits_copy(system: Configuration, link: Link, envelope: Envelope, relevant: 
     return True
 
 
-def undeliverable_messages(system: Configuration, world: World) -> Counter[Envelope]:
+def undeliverable_messages(system: SystemDefinition, world: World) -> Counter[Envelope]:
     """Count the undeliverable messages of a world, without those of calls."""
     return Counter(
         envelope
@@ -62,7 +62,7 @@ def undeliverable_messages(system: Configuration, world: World) -> Counter[Envel
     )
 
 
-def count_blocked(system: Configuration, world: World) -> int:
+def count_blocked(system: SystemDefinition, world: World) -> int:
     """Return the number of messages, without those of calls, that only a repair or a fault can remove."""
     if all(world.up) and not world.is_partitioned and not world.cut_links:
         return 0
@@ -74,7 +74,7 @@ def count_blocked(system: Configuration, world: World) -> int:
     )
 
 
-def without_undeliverable(system: Configuration, world: World) -> Hashable:
+def without_undeliverable(system: SystemDefinition, world: World) -> Hashable:
     """Return a key for everything in a world except its ``undeliverable_messages``."""
     mailboxes: list[Hashable] = list(world.mailboxes)
     for position in _down_for_good(system, world):
@@ -86,7 +86,7 @@ def without_undeliverable(system: Configuration, world: World) -> Hashable:
     return evolve(world, mailboxes=()), tuple(mailboxes)
 
 
-def relevant_state(system: Configuration, world: World) -> Hashable:
+def relevant_state(system: SystemDefinition, world: World) -> Hashable:
     """Return a key that is equal for the worlds that differ only in irrelevant copies."""
     counts = frozenset(
         (envelope, min(copies, relevant_copies(system, world.left, envelope)))
@@ -97,7 +97,7 @@ def relevant_state(system: Configuration, world: World) -> Hashable:
     return world if can_break else (without_undeliverable(system, world), counts)
 
 
-def piled_up(system: Configuration, first: World, last: World) -> set[type]:
+def piled_up(system: SystemDefinition, first: World, last: World) -> set[type]:
     """Return the classes of the irrelevant copies that a run has added; none if it has changed anything else."""
     if first.states != last.states or all(last.up):
         return set()
@@ -109,7 +109,7 @@ def piled_up(system: Configuration, first: World, last: World) -> set[type]:
     return {type(envelope.message) for envelope in added}
 
 
-def _down_for_good(system: Configuration, world: World) -> Iterator[int]:
+def _down_for_good(system: SystemDefinition, world: World) -> Iterator[int]:
     for position, name in enumerate(system.roster.names):
         if not world.up[position] and not can_restart(system, world.left, name):
             yield position

@@ -20,7 +20,7 @@ from everyway.language.observer import events_of
 from everyway.language.world import World
 
 from .call_changes import Change
-from .configuration import Configuration
+from .definition import SystemDefinition
 from .handler_outcome import HandlerOutcome
 from .resending import note_withheld, withheld_messages
 from .undeliverable import omits_copy, relevant_copies
@@ -30,7 +30,7 @@ _FAULT_POSITIONS = {kind: position for position, kind in enumerate(FAULT_KINDS)}
 
 
 def apply_outcome(
-    system: Configuration, world: World, outcome: HandlerOutcome, before: World | None = None
+    system: SystemDefinition, world: World, outcome: HandlerOutcome, before: World | None = None
 ) -> Iterator[tuple[Action, World]]:
     """Yield a node's step, and its variants interrupted by a crash if the budget allows one."""
     name = outcome.state.id
@@ -76,7 +76,7 @@ def _after_writes(world: World, action: Action) -> tuple[Any, ...]:
     return cells
 
 
-def _after_delivery(system: Configuration, mailboxes: Mailboxes, envelope: Envelope) -> Mailboxes:
+def _after_delivery(system: SystemDefinition, mailboxes: Mailboxes, envelope: Envelope) -> Mailboxes:
     _, to = envelope.ends
     position = system.roster.position[to]
     mailbox = system.mailbox_cache.apply(mailboxes[position], Link.take, envelope)
@@ -84,7 +84,7 @@ def _after_delivery(system: Configuration, mailboxes: Mailboxes, envelope: Envel
 
 
 def _after_sends(
-    system: Configuration, mailboxes: Mailboxes, envelopes: Iterable[Envelope], source: World
+    system: SystemDefinition, mailboxes: Mailboxes, envelopes: Iterable[Envelope], source: World
 ) -> Mailboxes:
     """Return the mailboxes with the messages of a step that begins in ``source``."""
     for envelope in envelopes:
@@ -103,7 +103,7 @@ def _after_sends(
     return mailboxes
 
 
-def with_changes(system: Configuration, world: World, changed: Iterable[Change]) -> World:
+def with_changes(system: SystemDefinition, world: World, changed: Iterable[Change]) -> World:
     """Return a world with these changes to the calls in flight."""
     for change in changed:
         link = link_after_change(system, system.link(world, change.caller, change.callee), change)
@@ -111,7 +111,7 @@ def with_changes(system: Configuration, world: World, changed: Iterable[Change])
     return world
 
 
-def link_after_send(system: Configuration, link: Link, envelope: Envelope) -> Link:
+def link_after_send(system: SystemDefinition, link: Link, envelope: Envelope) -> Link:
     """Return a link with one more message. A request may replace an open call, whose request is then forgotten."""
     after = link.put(envelope)
     if envelope.call is Call.REQUEST:
@@ -119,14 +119,14 @@ def link_after_send(system: Configuration, link: Link, envelope: Envelope) -> Li
     return after
 
 
-def link_after_change(system: Configuration, link: Link, change: Change) -> Link:
+def link_after_change(system: SystemDefinition, link: Link, change: Change) -> Link:
     """Return a link after a change to its calls."""
     after = change.applied(link)
     _note_merged_requests(system, link, after, added=0)
     return after
 
 
-def _note_merged_requests(system: Configuration, before: Link, after: Link, added: int) -> None:
+def _note_merged_requests(system: SystemDefinition, before: Link, after: Link, added: int) -> None:
     if after.calls.forgotten and _count_requests(after) < _count_requests(before) + added:
         system.applied_rules.add(REQUESTS_MERGED)
 
@@ -135,19 +135,19 @@ def _count_requests(link: Link) -> int:
     return sum(envelope.call is not Call.ANSWER for envelope in link.calls.content())
 
 
-def with_link(system: Configuration, world: World, sender: NodeId, to: NodeId, link: Link) -> World:
+def with_link(system: SystemDefinition, world: World, sender: NodeId, to: NodeId, link: Link) -> World:
     """Return a world with the link from one node to another replaced."""
     position, network = system.roster.position[to], system.network_between(sender, to)
     mailbox = system.mailbox_cache.intern(world.mailboxes[position].with_link(sender, link, network))
     return _replace(world, mailboxes=replace_at(world.mailboxes, position, mailbox))
 
 
-def with_messages(system: Configuration, world: World, envelopes: Iterable[Envelope]) -> World:
+def with_messages(system: SystemDefinition, world: World, envelopes: Iterable[Envelope]) -> World:
     """Return a world in which these messages are also in flight."""
     return _replace(world, mailboxes=_after_sends(system, world.mailboxes, envelopes, world))
 
 
-def apply_crash(system: Configuration, world: World, name: NodeId) -> World:
+def apply_crash(system: SystemDefinition, world: World, name: NodeId) -> World:
     """Return a world in which a node is down, and has lost its volatile fields and its timers."""
     position = world.roster.position[name]
     remains = after_crash(world.states[position], system.starts[world.start][name])
@@ -162,7 +162,7 @@ def apply_crash(system: Configuration, world: World, name: NodeId) -> World:
 
 
 def with_observation(
-    system: Configuration,
+    system: SystemDefinition,
     before: World,
     action: Action,
     after: World,

@@ -11,11 +11,11 @@ from everyway.language.node import Node, Server
 from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.naming import hyphenated, order_key
 
-from .configuration import Configuration
 from .declarations import names_for
+from .definition import SystemDefinition
 
 
-def check_handlers(system: Configuration) -> None:
+def check_handlers(system: SystemDefinition) -> None:
     """Raise ``ModelError`` for a handler with a wrong signature, before a search would call it."""
     for kind in system.node_classes:
         for handler in handlers_of(kind):
@@ -28,7 +28,7 @@ def check_handlers(system: Configuration) -> None:
                 )
 
 
-def check_budgets(system: Configuration) -> None:
+def check_budgets(system: SystemDefinition) -> None:
     """Raise ``UsageError`` for a budget that names an unknown target, or does not fit the timeout mode."""
     if system.faults.premature and system.declared_timing is not None:
         raise UsageError(
@@ -69,7 +69,7 @@ def check_budgets(system: Configuration) -> None:
             )
 
 
-def check_fairness(system: Configuration) -> None:
+def check_fairness(system: SystemDefinition) -> None:
     """Raise ``UsageError`` if the fairness names an unknown handler."""
     known = {
         handler.name

@@ -11,7 +11,7 @@ from testkit.random_cases import CAMPAIGN
 from everyway import Kind, Observer, Outcome, always, check, eventually, never, recoverable
 from everyway.explorer import Check, Limits, explore
 from everyway.explorer.growth import pile_up
-from everyway.language.semantics.configuration import UndeliverableCap
+from everyway.language.semantics.definition import UndeliverableCap
 from everyway.language.semantics.undeliverable import relevant_state
 
 SEEDS = [*range(8), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(8, 60))]

@@ -39,7 +39,7 @@ from everyway.language import Faults, ModelError, System
 from everyway.language.boundary import bound_of
 from everyway.language.faults import FAULTS, NO_FAULTS
 from everyway.language.semantics.bound import Bound
-from everyway.language.semantics.configuration import MAX_PARTITIONED_NODES
+from everyway.language.semantics.definition import MAX_PARTITIONED_NODES
 from everyway.language.semantics.lasting_faults import with_fair_repairs
 from everyway.language.transition_system import TransitionSystem, with_bound
 

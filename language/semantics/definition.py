@@ -74,7 +74,7 @@ class UndeliverableCap:
         """What the predicates have read. Each engine that stores the worlds of the system must record that."""
 
 
-class Configuration:
+class SystemDefinition:
     """A protocol with its settings; see ``System`` for the arguments. No attribute is assigned after construction."""
 
     def __init__(
@@ -219,7 +219,7 @@ class Configuration:
             applied_rules=applied_rules,
         )
 
-    def reuse_polls(self, other: Configuration) -> None:
+    def reuse_polls(self, other: SystemDefinition) -> None:
         """Take over the slow analysis of polls from a system that differs only in its fault budgets or copies."""
         vars(self).update(polls=other.polls)
 
