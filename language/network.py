@@ -17,7 +17,7 @@ duplicates requests (``RepeatableCalls``); it keeps its messages in a bag. All c
 from __future__ import annotations
 
 from bisect import insort
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum
 from functools import cache, cached_property
 from typing import TypeVar, assert_never
@@ -110,6 +110,13 @@ class Bag(_BagCache):
     """
 
     counts: frozenset[tuple[Envelope, int]] = frozenset()
+
+    @classmethod
+    def from_sorted(cls, counts: Sequence[tuple[Envelope, int]]) -> Bag:
+        """Return the bag with these messages and numbers of copies. They must be in the order of ``deliverable``."""
+        bag = cls(frozenset(counts))
+        bag._cache_order(tuple([envelope for envelope, _ in counts]))
+        return bag
 
     def put(self, envelope: Envelope) -> Bag:
         """Add one copy."""
