@@ -193,6 +193,13 @@ class DeadMessages:
             self.removed_at[envelope].add(value)
         return evolve(link, messages=messages) if dead else link
 
+    def _reduce_value(self, part: int, value: int, content: int) -> int:
+        """Like ``reduce_link``, for the number of a link's value."""
+        model = self.tables.model
+        link = model.parts[part].values[content]
+        reduced = self.reduce_link(link, value)
+        return content if reduced is link else model.number(part, reduced)
+
     def reduce(self, rows: Rows) -> Rows:
         """Return some states without their dead messages.
 
@@ -215,9 +222,8 @@ class DeadMessages:
             keys = (receivers[to].take(occupied) << 32 | contents)[:, None]
             numbers = pairs.find(keys)
             if len(unknown := np.flatnonzero(numbers < 0)):
-                new, links = keys[unknown[distinct(keys[unknown])[1]]], model.parts[part].values
-                after = [self.reduce_link(links[key & 0xFFFFFFFF], key >> 32) for key in new[:, 0].tolist()]
-                results.add([model.number(part, link) for link in after])
+                new = keys[unknown[distinct(keys[unknown])[1]]]
+                results.add([self._reduce_value(part, *divmod(key, 1 << 32)) for key in new[:, 0].tolist()])
                 pairs.add(new)
                 numbers[unknown] = pairs.find(keys[unknown])
             word, shift, _ = model.layout.place(part)

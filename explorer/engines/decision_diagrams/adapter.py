@@ -106,7 +106,7 @@ class _ProtocolTables(ProtocolTables):
         self.status_tests: set[int] = set()
         """The lookups that only test whether a node is up."""
         self._known_cuts: dict[Hashable, int] = {}
-        super().__init__(system, time_limit)
+        super().__init__(system, time_limit, needs_all_entries=True)
 
     def _if_node(self, i: int, *, is_up: bool, then: int) -> int:
         self.status_tests.add(lookup := super()._if_node(i, is_up=is_up, then=then))

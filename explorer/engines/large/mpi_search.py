@@ -119,7 +119,9 @@ class RankWorker:
                 "the source of the model is not the same on all machines; copy it to each of them."
             )
         if not ranks.is_first:
-            self.worker = Worker(check.system, check.properties, TimeLimit(), symmetry=symmetry)
+            self.worker = Worker(
+                check.system, check.properties, TimeLimit(), symmetry=symmetry, is_replayed=True
+            )
             for start in check.system.initial():
                 self.worker.tables.numbers_of(start)
         self.worker.model.memory = self.memory
@@ -310,6 +312,7 @@ class MpiSearch(TableSearch):
     """
 
     store: MpiStore
+    _has_other_ranks = True
 
     def __init__(self, ranks: Ranks, check: Check, **options: Any) -> None:
         self._member, self._among = RankWorker(ranks, check), ranks.count

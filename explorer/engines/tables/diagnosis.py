@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Collection
+from itertools import islice
+from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
@@ -15,9 +17,11 @@ from everyway.explorer.control.bottleneck import (
     is_bottleneck,
 )
 
+from .link_values import LinkValues
 from .parts import NodeValue
 from .properties import PropertyTables
 from .protocol import ProtocolTables
+from .transitions import Part
 
 if TYPE_CHECKING:
     from .shared import SharedTables
@@ -52,7 +56,7 @@ class BottleneckFinder:
         tables, parts = self._tables, self._tables.model.parts
         # A split variable keeps the values that it had before the split, but they are no longer used.
         split = () if isinstance(tables, ProtocolTables) else tables.variables.elements
-        counts = [0 if at in split else len(part.values) for at, part in enumerate(parts)]
+        counts = [0 if at in split else len(_built_values(part)) for at, part in enumerate(parts)]
         count = max(counts)
         if not is_bottleneck(count, states):
             return None
@@ -61,8 +65,13 @@ class BottleneckFinder:
         if known is None or count >= 2 * known.values:
             sample = [
                 value.state if isinstance(value, NodeValue) else value
-                for value in part.values[:: count // MIN_VALUES]
+                for value in islice(_built_values(part), 0, None, count // MIN_VALUES)
             ]
             known = diagnose(part.name, count, sample, is_variable=index in tables.cells)
             self._diagnosed[index] = known
         return evolve(known, values=count)
+
+
+def _built_values(part: Part) -> Collection[Any]:
+    """Return the values of a part that exist as objects. Those that only the kernel has seen take little time."""
+    return part.values.built.values() if isinstance(part.values, LinkValues) else part.values

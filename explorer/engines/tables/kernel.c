@@ -1,6 +1,7 @@
 /* The loops of the table engine that run for every state: row sets, steps, symmetry, and cache keys of properties.
 
    kernel.py and loops.py call them and document the arguments; transitions.py describes lookups, moves and entries.
+   links.h has the values of long links, and long_links.py describes their operations.
    This is a plain shared library without Python's headers, compiled when everyway is installed. */
 
 #include <stdint.h>
@@ -108,7 +109,9 @@ INLINE void fill(RowSet set, int64_t words) {
 /* Insert all rows into the empty hash table. */
 void everyway_fill(const RowSet *set) { BY_WIDTH(set->words, fill, *set); }
 
-/* The arrays of transitions.py. */
+#include "links.h"
+
+/* The arrays of transitions.py and long_links.py. */
 
 typedef struct {
   int32_t number, part, word, shift;
@@ -119,8 +122,14 @@ typedef struct {
   int32_t run, then, put, puts, awaits;
   _Bool is_fault, is_repair, is_cut, writes, may_sleep;
   _Bool is_skipped[2]; /* Whether its list is only counted: [0] if the source is awake, [1] if it sleeps. */
-  _Bool is_optional, only_continues;
+  _Bool is_optional, only_continues, for_each;
 } Move;
+
+/* What a lookup does with a long value of a link. */
+typedef struct {
+  Links *links; /* Null if the lookup has no operation. */
+  int64_t operator, message, argument;
+} Operation;
 
 /* The table entries that a loop found missing, possibly with duplicates. */
 typedef struct {
@@ -132,24 +141,62 @@ typedef struct {
 typedef struct {
   const Lookup *lookups;
   const Move *moves;
-  const int32_t *puts, *entries;
+  const int32_t *puts;
+  int32_t *entries;
   const int64_t *deltas;
   int64_t words;
   const RowSet *sparse_keys; /* The evaluated queries about sparse parts, and their entries. */
   const int32_t *sparse_entries;
   Misses *misses;
+  const Operation *operations; /* One for each lookup; null if no link has a long value. */
 } Tables;
 
 #define UNKNOWN INT32_MIN /* Entries are stored with this bit flipped, so that zeroed memory means "unknown". */
+#define KEY_BIT ((int64_t)1 << 31)
+#define ROOM_QUERY 0
 
-__attribute__((noinline)) static int32_t rare_entry(const Tables *tables, int64_t lookup, int64_t value, int64_t at) {
-  int64_t query = lookup << 32 | value, found = -1;
-  if (tables->lookups[lookup].first < 0) find(*tables->sparse_keys, &query, 1, &found, 1);
-  if (found >= 0) return tables->sparse_entries[found] ^ UNKNOWN;
+INLINE int32_t miss(const Tables *tables, int64_t query, int64_t at) {
   Misses *misses = tables->misses;
   if (misses->count < misses->room) misses->queries[misses->count] = query;
   misses->count++, misses->rows[at] = 1;
   return 0;
+}
+
+INLINE int32_t sparse_entry(const Tables *tables, int64_t query, int64_t at) {
+  int64_t found;
+  find(*tables->sparse_keys, &query, 1, &found, 1);
+  return found >= 0 ? tables->sparse_entries[found] ^ UNKNOWN : miss(tables, query, at);
+}
+
+/* Return whether an operation applies to a value: whether that is long, or a PUT makes it long. */
+INLINE _Bool applies(const Operation *operation, int64_t value) {
+  const Links *links = operation->links;
+  return links && links->lengths[value] + (operation->operator == PUT) > links->max_short_length;
+}
+
+/* Return the entry that a lookup's operation gives for a value to which it applies.
+
+   Within one loop, an entry is either always missing or never, which `expand` needs to undo its counts: the limit does
+   not change, and a value that was refused for lack of room is refused again. */
+INLINE int32_t long_entry(const Tables *tables, int64_t lookup, int64_t value, int64_t at) {
+  const Operation *operation = tables->operations + lookup;
+  Links *links = operation->links;
+  int64_t operator = operation->operator;
+  if (operator == FOR_DELIVERABLE || operator == FOR_DISTINCT) return operation->argument;
+  if (operator == COUNT_COPIES || operator == COUNT_RUNS)
+    return sparse_entry(tables, lookup << 32 | KEY_BIT | count_message(links, value, operator, operation->message), at);
+  int32_t changed = change(links, value, operator, operation->message, operation->argument);
+  if (changed == NO_ROOM || changed >= links->limit) return miss(tables, ROOM_QUERY, at);
+  int64_t first = tables->lookups[lookup].first;
+  if (first >= 0) tables->entries[first + value] = changed ^ UNKNOWN; /* A dense table has room for it anyway. */
+  return changed;
+}
+
+/* Like `entry`, if no dense table has the entry. */
+__attribute__((noinline)) static int32_t rare_entry(const Tables *tables, int64_t lookup, int64_t value, int64_t at) {
+  if (tables->operations && applies(tables->operations + lookup, value)) return long_entry(tables, lookup, value, at);
+  int64_t query = lookup << 32 | value;
+  return tables->lookups[lookup].first < 0 ? sparse_entry(tables, query, at) : miss(tables, query, at);
 }
 
 /* Return a lookup's entry for a row. If it is missing, record that for position `at`, and return 0. */
@@ -268,6 +315,24 @@ INLINE _Bool take_list(const Tables *restrict tables, Steps *restrict steps, Ori
   return 0;
 }
 
+/* Take the list of moves for each message that a lookup visits in a long value; return the same as `take_list`. */
+__attribute__((noinline)) static _Bool take_each(const Tables *tables, Steps *steps, const Origin *from,
+                                                 const Lookup *lookup) {
+  const Operation *operation = tables->operations + lookup->number;
+  const Links *links = operation->links;
+  int64_t words = tables->words, after[words], value = from->row[lookup->word] >> lookup->shift & lookup->mask;
+  const Run *first = links->runs + links->begins[value], *end = links->runs + links->begins[value + 1];
+  if (links->is_queue && operation->operator == FOR_DELIVERABLE) end = first + 1;
+  _Bool is_busy = 0;
+  for (const Run *run = first; run < end; run++) {
+    if (links->is_queue && !is_first_run(first, run)) continue;
+    int32_t list = sparse_entry(tables, (int64_t)lookup->number << 32 | KEY_BIT | run->message, from->at);
+    if (list < 0) list = list_of(tables, tables->lookups - list, from->row, from->at, words);
+    if (list) is_busy |= BY_WIDTH(words, take_list, tables, steps, *from, list, after);
+  }
+  return is_busy;
+}
+
 /* Take the lists of moves that the sources offer in a state. If `asleep` is given, most are only counted. */
 INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin from, const Offer *offers,
                  int64_t count, const _Bool *asleep, int64_t *after, int64_t words) {
@@ -278,6 +343,11 @@ INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin fr
     from.sleeps = asleep && asleep[from.source];
     if (!move->only_continues) {
       is_busy |= take_list(tables, steps, from, offer->list, after, words);
+      continue;
+    }
+    if (move->for_each) {
+      Origin origin = from; /* A copy, so that `from` can stay in registers. */
+      is_busy |= take_each(tables, steps, &origin, tables->lookups + move->then);
       continue;
     }
     /* These moves, such as the deliveries of a set network, change nothing, so no row is built for them. */

@@ -37,10 +37,10 @@ def _run_loop(function: Any, model: TransitionTables, rows: Rows, *arguments: An
         address_of_struct(sparse_keys),
         model.sparse_entries.address,
         address_of_struct(missing),
+        model.operations_address,
     )
     call(function, tables, rows, len(rows), *arguments)
-    if count := missing[1]:
-        model.evaluate([divmod(query, 1 << 32) for query in sorted(set(queries[:count].tolist()))])
+    model.finish_loop([divmod(query, 1 << 32) for query in sorted(set(queries[: missing[1]].tolist()))])
     return is_missing.nonzero()[0]
 
 

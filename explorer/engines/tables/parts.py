@@ -16,7 +16,7 @@ from everyway.explorer.growth.parts import component_parts
 from everyway.language.faults import FAULT_KINDS
 from everyway.language.message import Envelope
 from everyway.language.network import NO_CALLS, Bag, Link, Mailbox
-from everyway.language.node import Node
+from everyway.language.node import Node, Process
 from everyway.language.reads import Parts, Read, messages_of
 from everyway.language.recording import Recorder
 from everyway.language.system import System
@@ -25,6 +25,8 @@ from everyway.language.world import World
 from .arrays import GrowingArray
 from .encoding import attribute
 from .kernel import Mask, Rows
+from .link_values import CONTAINERS
+from .long_links import LongLinkTables
 from .transitions import TransitionTables
 
 MIN_INDEXED_MESSAGES = 3
@@ -44,7 +46,8 @@ class LinkIndex:
     """An index of the values of one channel. It has the bags without calls in which no message has two copies.
 
     n different messages give a bag 2**n values, and each value is the successor of up to n others. Building, hashing
-    and comparing a link takes far longer than looking up a set of bits.
+    and comparing a link takes far longer than looking up a set of bits. This serves the long links that the kernel does
+    not keep: those to a ``Process``, and all in tables that need every entry.
     """
 
     def __init__(self, model: TransitionTables, part: int) -> None:
@@ -80,10 +83,13 @@ class ProtocolParts:
     Args:
         system: the protocol under its faults.
         time_limit: interrupts its handlers when time is up.
+        needs_all_entries: whether every step must come from table entries by value, which the journal records. This
+            rules out ``long_links.py``.
     """
 
-    def __init__(self, system: System, time_limit: TimeLimit) -> None:
-        self.system, self.time_limit, self.model = system, time_limit, TransitionTables()
+    def __init__(self, system: System, time_limit: TimeLimit, *, needs_all_entries: bool = False) -> None:
+        self.system, self.time_limit, self.model = system, time_limit, LongLinkTables()
+        self._needs_all_entries = needs_all_entries
         self.names, self._behaviour = system.roster.names, system.behaviour
         self._position, self.layout = system.roster.position, system.roster.layout
         self.is_within: Callable[[Rows], Mask] | None = None
@@ -148,9 +154,11 @@ class ProtocolParts:
         if (sender, to) not in self.channels:
             ends = self.names[sender], self.names[to]
             empty = self.system.network_between(*ends).empty_link
-            self.channels[sender, to] = self.model.part(
-                "messages from {} to {}".format(*ends), empty, is_optional=True
-            )
+            part = self.model.part("messages from {} to {}".format(*ends), empty, is_optional=True)
+            self.channels[sender, to] = part
+            may_carry_calls = isinstance(self.system.start[self.names[to]], Process)
+            if type(empty.messages) in CONTAINERS and not may_carry_calls and not self._needs_all_entries:
+                self.model.allow_operations(part)
         return self.channels[sender, to]
 
     def numbers_of(self, world: World) -> list[int]:

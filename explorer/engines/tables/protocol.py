@@ -19,6 +19,7 @@ from everyway.language.code_timers import TimerUpdate, Wait, advance
 from everyway.language.faults import FAULT_KINDS, Timeouts
 from everyway.language.handler import Handler, Occasion, handler_groups, handlers_for
 from everyway.language.message import Envelope
+from everyway.language.network import Network
 from everyway.language.node import Node, Process, after_crash, after_wipe
 from everyway.language.semantics.behaviour import NOTHING, Answer, NeedsCell, Seen
 from everyway.language.semantics.call_changes import Change
@@ -32,6 +33,7 @@ from everyway.support.naming import order_key
 
 from .due_timeouts import DueTable
 from .encoding import NOBODY, Source
+from .link_arrays import Operator
 from .observers import ObserverTable
 from .parts import LinkIndex, NodeValue, ProtocolParts
 from .symmetry.symmetry import Symmetry
@@ -42,6 +44,9 @@ Unheard = frozenset[str]
 _Step = tuple[TableMove, Callable[[int], int] | None]
 """The move of a step, and the function that computes the entry of its interrupted variants from the fault budgets."""
 
+_MESSAGE_FAULTS = {"losses": Kind.LOSS, "duplicates": Kind.DUPLICATION}
+"""The faults that strike a message, by their budgets."""
+
 
 class ProtocolTables(ProtocolParts):
     """The tables of a protocol under its faults.
@@ -49,10 +54,11 @@ class ProtocolTables(ProtocolParts):
     Args:
         system: the protocol.
         time_limit: interrupts its handlers when time is up.
+        needs_all_entries: see ``ProtocolParts``.
     """
 
-    def __init__(self, system: System, time_limit: TimeLimit) -> None:
-        super().__init__(system, time_limit)
+    def __init__(self, system: System, time_limit: TimeLimit, *, needs_all_entries: bool = False) -> None:
+        super().__init__(system, time_limit, needs_all_entries=needs_all_entries)
         self.symmetry: Symmetry | None = None
         """The symmetry reduction in use, if any."""
         self.encodings = 0
@@ -178,25 +184,32 @@ class ProtocolTables(ProtocolParts):
         part, receives = self.channels[sender, to], dict[Envelope, int]()
         index = LinkIndex(self.model, part)
 
-        def evaluate(content: int) -> int:
+        def reaction(envelope: Envelope) -> int:
+            receiver = self._position[envelope.to]
+            receive = self._at_node(receiver, "delivery", self._behaviour.on_delivery, envelope)
+            # A channel also carries the answers to calls, which travel the other way.
+            receives[envelope] = self._unless_cut(envelope.sender, envelope.to, receive)
+            return receives[envelope]
+
+        def by_value(content: int) -> int:
             moves = []
             for envelope, rest in index.deliveries(content):
-                if (then := receives.get(envelope)) is None:
-                    receiver = self._position[envelope.to]
-                    receive = self._at_node(receiver, "delivery", self._behaviour.on_delivery, envelope)
-                    # A channel also carries the answers to calls, which travel the other way.
-                    then = receives[envelope] = self._unless_cut(envelope.sender, envelope.to, receive)
                 changes = () if rest == content else ((part, content, rest),)
-                moves.append(TableMove(None, changes, (), then))
+                moves.append(TableMove(None, changes, (), receives.get(envelope) or reaction(envelope)))
             return self.model.add_moves(*moves)
 
-        return self._where_connected(sender, to, self._cached_lookup(("deliver", part), part, evaluate))
+        def by_message(envelope: Envelope) -> int:
+            take = self._long_change(Operator.TAKE, envelope, 0)
+            return self.model.add_moves(TableMove(puts=[take], then=reaction(envelope)))
+
+        deliver = self._visiting(("deliver", part), part, by_value, Operator.FOR_DELIVERABLE, by_message)
+        return self._where_connected(sender, to, deliver)
 
     def _drop(self, sender: int, to: int) -> int:
         """Return the lookup that drops messages to a crashed node, where it could restart and miss them."""
         part = self.channels[sender, to]
 
-        def evaluate(content: int) -> int:
+        def by_value(content: int) -> int:
             moves, link = [], self.model.parts[part].values[content]
             for envelope in link.deliverable():
                 if envelope.to == self.names[to] and not self.system.is_kept(envelope):
@@ -204,7 +217,13 @@ class ProtocolTables(ProtocolParts):
                     moves.append(TableMove(Action(Kind.DROP, envelope=envelope), [change]))
             return self.model.add_moves(*moves)
 
-        drop = self._cached_lookup(("drop", part), part, evaluate)
+        def by_message(envelope: Envelope) -> int:  # a long link has neither answers nor kept messages
+            operator = _fault_operator(self.system.network_between(*envelope.ends), Kind.LOSS)
+            assert operator is not None
+            loss = self._long_change(operator, envelope, 0)
+            return self.model.add_moves(TableMove(Action(Kind.DROP, envelope=envelope), puts=[loss]))
+
+        drop = self._visiting(("drop", part), part, by_value, Operator.FOR_DELIVERABLE, by_message)
         lookup = self._if_node(to, is_up=False, then=drop)
         lookup = self._unless_cut(self.names[sender], self.names[to], lookup)
         return self._if_left("restarts", self._where_connected(sender, to, lookup))
@@ -382,7 +401,7 @@ class ProtocolTables(ProtocolParts):
         """Return the lookup of the losses and duplications in a channel that the remaining budget allows."""
         part = self.channels[sender, to]
 
-        def strikes(kinds: tuple[str, ...], content: int) -> int:
+        def by_value(kinds: tuple[str, ...], content: int) -> int:
             moves, link = [], self.model.parts[part].values[content]
             for envelope in dict.fromkeys(link.content()):
                 for kind, name, results in (
@@ -398,14 +417,39 @@ class ProtocolTables(ProtocolParts):
 
         def evaluate(value: int) -> int:
             left = dict(zip(FAULT_KINDS, self.model.parts[self.left].values[value], strict=True))
-            kinds = tuple(kind for kind in ("losses", "duplicates") if left[kind])
-            return (
-                continue_with(self._cached_lookup(("strike", part, kinds), part, partial(strikes, kinds)))
-                if kinds
-                else 0
+            kinds = tuple(kind for kind in _MESSAGE_FAULTS if left[kind])
+            if not kinds:
+                return 0
+            key, by_message = ("strike", part, kinds), partial(self._faults_of_message, kinds)
+            return continue_with(
+                self._visiting(key, part, partial(by_value, kinds), Operator.FOR_DISTINCT, by_message)
             )
 
         return self._cached_lookup(("strike", part), self.left, evaluate)
+
+    def _faults_of_message(self, kinds: tuple[str, ...], envelope: Envelope) -> int:
+        """Return the entry for some kinds of faults that strike one message of a long link."""
+        network = self.system.network_between(*envelope.ends)
+
+        def by_count(outcomes: int) -> int:
+            moves = []
+            for kind in kinds:
+                operator = _fault_operator(network, _MESSAGE_FAULTS[kind])
+                if operator is None or not self._strikes(kind, envelope):
+                    continue
+                for number in range(outcomes):
+                    action = Action(_MESSAGE_FAULTS[kind], envelope=envelope, outcome=number)
+                    change = self._long_change(operator, envelope, number)
+                    moves.append(TableMove(action, puts=[change, self._spend(kind)]))
+            return self.model.add_moves(*moves)
+
+        if not network.is_ordered:
+            return by_count(1)
+        # A connection can break at each copy. In a queue, only copies in different runs give different results.
+        counter = Operator.COUNT_COPIES if network is Network.CONNECTION else Operator.COUNT_RUNS
+        lookup = self.model.add_lookup(self._channel_of(envelope), _only_long)
+        self.model.count_in_long_values(lookup, counter, envelope, by_count)
+        return continue_with(lookup)
 
     # Building blocks of sources.
 
@@ -414,6 +458,26 @@ class ProtocolTables(ProtocolParts):
         if (lookup := self._memo.get(key)) is None:
             lookup = self._memo[key] = self.model.add_lookup(part, evaluate)
         return lookup
+
+    def _visiting(
+        self,
+        key: Hashable,
+        part: int,
+        by_value: Callable[[int], int],
+        operator: Operator,
+        by_message: Callable[[Envelope], int],
+    ) -> int:
+        """Like ``_cached_lookup``, for the steps of a link's messages. A long value gets them from ``by_message``."""
+        if key not in self._memo:
+            self.model.visit_long_values(self._cached_lookup(key, part, by_value), operator, by_message)
+        return self._memo[key]
+
+    def _long_change(self, operator: Operator, envelope: Envelope, index: int) -> int:
+        """Return the put that applies an operator to a link that is long, and has the message."""
+        if (key := ("long", operator, envelope, index)) not in self._memo:
+            lookup = self._cached_lookup(key, self._channel_of(envelope), _only_long)
+            self.model.change_long_values(lookup, operator, envelope, index)
+        return self._memo[key]
 
     def _if_left(self, kind: str, then: int) -> int:
         """Return a lookup that continues with ``then`` if budget is left for a kind of fault."""
@@ -577,13 +641,14 @@ class ProtocolTables(ProtocolParts):
 
         ``left`` holds the messages still to test, and ``withheld`` those found to be withheld.
         """
+        key = ("again", i, value, outcome, tuple(spends), unheard, tuple(left), tuple(withheld))
+        if (lookup := self._memo.get(key)) is not None:
+            return lookup
         envelope, *others = left
         part = self._channel_of(envelope)
-
         steps: dict[bool, _Step | None] = {}
 
-        def evaluate(content: int) -> int:
-            copies = self._messages_in(part, content)[envelope]
+        def by_copies(copies: int) -> int:
             with self.time_limit:
                 is_withheld = is_at_limit(self.system, outcome.action, envelope, copies)
             if is_withheld:
@@ -597,8 +662,12 @@ class ProtocolTables(ProtocolParts):
             # Each entry gets moves and lookups of its own, because checkpoints refer to their numbers.
             return self.model.add_moves(*self._with_cuts(*step)) if (step := steps[is_withheld]) else 0
 
-        key = ("again", i, value, outcome, tuple(spends), unheard, tuple(left), tuple(withheld))
-        return self._cached_lookup(key, part, evaluate)
+        def by_value(content: int) -> int:
+            return by_copies(self._messages_in(part, content)[envelope])
+
+        lookup = self._memo[key] = self.model.add_lookup(part, by_value)
+        self.model.count_in_long_values(lookup, Operator.COUNT_COPIES, envelope, by_copies)
+        return lookup
 
     def _messages_in(self, part: int, content: int) -> Counter[Envelope]:
         if (found := self._contents.get((part, content))) is None:
@@ -686,7 +755,9 @@ class ProtocolTables(ProtocolParts):
         def evaluate(value: int) -> int:
             return self.model.number(part, link_after_send(self.system, values[value], envelope))
 
-        return self._cached_lookup(("put", envelope), part, evaluate)
+        lookup = self._cached_lookup(("put", envelope), part, evaluate)
+        self.model.change_long_values(lookup, Operator.PUT, envelope)
+        return lookup
 
     def _capped(self, move: TableMove) -> TableMove:
         """In a capped system, return a move that first looks up which of a step's messages are undeliverable."""
@@ -741,3 +812,14 @@ class ProtocolTables(ProtocolParts):
     def _channel_of(self, envelope: Envelope) -> int:
         sender, to = envelope.ends
         return self.channel(self._position[sender], self._position[to])
+
+
+def _fault_operator(network: Network, kind: Kind) -> Operator | None:
+    """Return the kernel's operator for ``Link.lost`` or ``Link.repeated``; None if the network rules the fault out."""
+    if network is Network.CONNECTION:
+        return {Kind.LOSS: Operator.BREAK, Kind.DUPLICATION: None}[kind]
+    return {Kind.LOSS: Operator.TAKE, Kind.DUPLICATION: Operator.REPEAT}[kind]
+
+
+def _only_long(value: int) -> int:
+    raise AssertionError("only long values reach this lookup")

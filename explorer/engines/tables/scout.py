@@ -21,6 +21,7 @@ from .encoding import Source
 from .protocol import ProtocolTables
 from .states import Store
 from .symmetry.symmetry import Symmetry
+from .transitions import continue_with
 
 MAX_QUEUE = 64
 """The scout stops when this many states are waiting; from there on, ordinary batches are faster."""
@@ -129,14 +130,18 @@ class Scout:
     def _steps(self, state: Values, sources: Iterable[Source]) -> list[tuple[int, list[int]]]:
         steps: list[tuple[int, list[int]]] = []
         for source in sources:
-            self._follow(source.lookup, state, steps)
+            self._follow(continue_with(source.lookup), state, steps)
         return steps
 
-    def _follow(self, lookup: int, state: Sequence[int], steps: list[tuple[int, list[int]]]) -> None:
-        """Append the move and the target of each step that a lookup leads to, like ``follow`` in the kernel."""
-        model, entry = self._model, -lookup
+    def _follow(self, entry: int, state: Sequence[int], steps: list[tuple[int, list[int]]]) -> None:
+        """Append the move and the target of each step that an entry leads to, like ``follow`` in the kernel."""
+        model = self._model
         while entry < 0:
             entry = self._entry(-entry, state)
+        if model.move_list[entry].for_each:
+            for of_message in model.entries_by_message(model.move_list[entry].then, state):
+                self._follow(of_message, state, steps)
+            return
         for number in model.moves_of(entry):
             _, changes, puts, then, *_ = model.move_list[number]
             after = list(state)
@@ -145,7 +150,7 @@ class Scout:
             for put in puts:
                 after[model.part_of(put)] = self._entry(put, after)
             if then:
-                self._follow(then, after, steps)
+                self._follow(continue_with(then), after, steps)
             else:
                 steps.append((number, after))
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import copy
 import heapq
-import itertools
 import math
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -38,6 +37,7 @@ from .diagnosis import BottleneckFinder
 from .expansion import Expander
 from .explored import ExploredStates
 from .kernel import Numbers
+from .link_values import relevant_to_growth
 from .livelocks import on_cycles
 from .order import Beam, BreadthFirst, DepthFirst
 from .scout import MAX_QUEUE, Scout
@@ -91,6 +91,8 @@ class TableSearch(ExploredStates):
     Raises ``NotSymmetricError`` as soon as the declared symmetry turns out not to hold.
     """
 
+    _has_other_ranks = False
+
     def __init__(
         self,
         system: System,
@@ -111,8 +113,9 @@ class TableSearch(ExploredStates):
         self.system = system
         # With a depth limit both orders find the same states, and breadth-first expands each only once.
         self.is_shortest = search == "bfs" or self.limits.max_depth is not None
+        is_replayed = self._has_other_ranks or checkpoints is not None
         self.worker = worker = Worker(
-            system, self.properties, self.time_limit, symmetry=symmetry, known=known
+            system, self.properties, self.time_limit, symmetry=symmetry, known=known, is_replayed=is_replayed
         )
         self.tables, self.model = worker.tables, worker.model
         self._width, self._block, self._new_store, self._checkpoints = width, block, store, checkpoints
@@ -587,9 +590,12 @@ class TableSearch(ExploredStates):
     def growth(self) -> Growth | None:
         """Return the part of the state that kept growing, if any did."""
         late, parts = self.store.count // 2, self.model.parts
-        met = heapq.merge(
-            *(zip(part.met, itertools.repeat(k), itertools.count()) for k, part in enumerate(parts))
-        )
+
+        def first_seen(k: int) -> Iterator[tuple[int, int, int]]:
+            for number in relevant_to_growth(parts[k].values, np.arange(len(parts[k].met))).tolist():
+                yield parts[k].met[number], k, number
+
+        met = heapq.merge(*map(first_seen, range(len(parts))))
         return growing_part(
             (name, value, when >= late)
             for when, k, number in met

@@ -22,6 +22,7 @@ from everyway.language.action import is_fault, is_repair
 from everyway.language.purity.equality import refuse_difference
 
 from .arrays import NONE, GrowingArray, RowSet, slices
+from .kernel import NULL, Array
 from .layout import LayoutChange, RowLayout, RowOverflowError
 
 MAX_DENSE_ENTRIES = 1 << 18
@@ -61,11 +62,12 @@ MOVE = np.dtype(
         ("sleeps_alone", np.bool_),  # the same for a step that may sleep; the kernel only counts both
         ("is_optional", np.bool_),  # the kernel does not read it
         ("only_continues", np.bool_),  # whether each move of its list changes nothing and has a ``then``
+        ("for_each", np.bool_),
     ],
     align=True,
 )
 """The kernel's record of a ``TableMove``."""
-_pack_move = struct.Struct("=5i9?3x").pack
+_pack_move = struct.Struct("=5i10?2x").pack
 """Returns the bytes of a ``MOVE``; much faster than NumPy's conversion of tuples."""
 
 Query = tuple[int, int]
@@ -92,6 +94,9 @@ class TableMove(NamedTuple):
     """Whether the step need never happen, so that it delays no late timeout."""
     written: Any = None
     """If a crash interrupts the step: the state that the handler returned, for observers."""
+    for_each: bool = False
+    """Whether the move stands for the entries that ``then`` has for the messages of a long link; see ``long_links.py``.
+    It is alone in its list, and the kernel follows it only as the first move of a step."""
 
 
 def continue_with(lookup: int) -> int:
@@ -114,7 +119,7 @@ class Part:
         self.matters = matters
         """Whether a step that changes this part delays late timeouts: true for nodes, messages and variables, false for
         budgets."""
-        self.values: list[Any] = []
+        self.values: Sequence[Any] = []
         self.met: list[int] = []
         """For each value, the number of states visited when it was first seen."""
         self.numbers: dict[Hashable, int] = {}
@@ -167,6 +172,8 @@ class TransitionTables:
         self.entries = GrowingArray(np.int32)
         self.sparse_keys, self.sparse_entries = RowSet(1), GrowingArray(np.int32)
         """The evaluated queries about sparse parts, and their entries."""
+        self.operations_address = NULL
+        """The address of the records of ``long_links.py``, if there are any."""
         self._new_sparse_entries: dict[int, int] = {}
         self._synced_lookups, self._synced_values = 0, list[int]()
         """The number of lookups, and of each part's values, at the last ``sync``. ``sparse_keys`` has no later ones."""
@@ -192,14 +199,25 @@ class TransitionTables:
         held = self.parts[part]
         number = held.numbers.setdefault(value, len(held.values))
         if number == len(held.values):
+            assert isinstance(held.values, list)
             held.values.append(value)
-            held.met.append(self.visited)
-            self._is_settled = False
-            if number >= held.room[2] and held.lookups and not held.is_sparse:
-                self._make_room(held)
+            self._note_new_values(held)
         elif held.is_checked:
             refuse_difference(held.values[number], value, f"the variable {held.name}")
         return number
+
+    @property
+    def kernel_values(self) -> int:
+        """The number of values in the kernel's arrays, most of which have no entries; see ``long_links.py``."""
+        return 0
+
+    def _note_new_values(self, part: Part) -> None:
+        """Record when a part's newest values were seen, and make room for their entries."""
+        count = len(part.values)
+        self._is_settled = False
+        if count > part.room[2] and part.lookups and not part.is_sparse:
+            self._make_room(part)
+        part.met += [self.visited] * (count - len(part.met))
 
     def _make_room(self, part: Part) -> None:
         """Grow a part's dense table to fit all its lookups and values, or make the part sparse."""
@@ -208,21 +226,26 @@ class TransitionTables:
         more_lookups = lookups if len(part.lookups) <= lookups else max(4, 2 * lookups)
         more_values = values if len(part.values) <= values else max(4, 2 * values, len(part.values))
         begin, size = self.entries.count, more_lookups * more_values
-        if size > MAX_DENSE_ENTRIES:
-            lookup, value = np.nonzero(old)
-            sparse_keys = np.array(part.lookups, np.int64)[lookup] << 32 | value
-            self._new_sparse_entries.update(
-                zip(sparse_keys.tolist(), old[lookup, value].tolist(), strict=True)
-            )
-            part.is_sparse, part.room = True, (SPARSE, 0, 0)
-        else:
+        if self._may_stay_dense(part, size):
             new = np.zeros((more_lookups, more_values), np.int32)
             new[:lookups, :values] = old
             self.entries.add(new.ravel())
             part.room = (begin, more_lookups, more_values)
+        else:
+            self._make_sparse(part, old)
         for line, number in enumerate(part.lookups):
             self._firsts[number] = part.room[0] + line * part.room[2]
         self.lookups.count = min(self.lookups.count, part.lookups[0])  # ``sync`` rewrites the later records
+
+    def _may_stay_dense(self, part: Part, size: int) -> bool:
+        return size <= MAX_DENSE_ENTRIES
+
+    def _make_sparse(self, part: Part, table: Array) -> None:
+        """Move a part's entries into the hash table, given a copy of its dense table."""
+        lookup, value = np.nonzero(table)
+        sparse_keys = np.array(part.lookups, np.int64)[lookup] << 32 | value
+        self._new_sparse_entries.update(zip(sparse_keys.tolist(), table[lookup, value].tolist(), strict=True))
+        part.is_sparse, part.room = True, (SPARSE, 0, 0)
 
     # Lookups and moves.
 
@@ -245,7 +268,7 @@ class TransitionTables:
             return 0
         first, count = len(self.move_list), len(moves)
         only_continues = all(move.then and not move.changes and not move.puts for move in moves)
-        if count == 1 and only_continues:
+        if count == 1 and only_continues and not moves[0].for_each:
             return continue_with(moves[0].then)
         self.move_list += moves
         for move in moves:
@@ -269,6 +292,11 @@ class TransitionTables:
                 self.memory.claim((some.stop - some.start) * BYTES_PER_ENTRY)
         if self._syncs:
             self.sync()
+
+    def finish_loop(self, missing: list[Query]) -> None:
+        """Evaluate the queries that a loop of the kernel has found missing. Raises ``RowOverflowError``."""
+        if missing:
+            self.evaluate(missing)
 
     @contextmanager
     def unsynced(self) -> Iterator[None]:
@@ -366,10 +394,15 @@ class TransitionTables:
         """
         if self._is_settled:
             return
-        word, shift, mask, _ = self.layout
         sizes = [len(part.values) for part in self.parts]
-        if len(sizes) > len(mask) or any(map(operator.gt, sizes, (mask + 1).tolist())):
+        capacities = (self.layout.mask + 1).tolist()
+        if len(sizes) > len(capacities) or any(map(operator.gt, sizes, capacities)):
             raise RowOverflowError
+        self._write_arrays()
+        self._is_settled, self._synced_lookups, self._synced_values = True, len(self._evaluators), sizes
+
+    def _write_arrays(self) -> None:
+        word, shift, mask, _ = self.layout
         if (first := self.lookups.count) < len(self._evaluators):
             parts = np.array(self._part_of[first:])
             new = self.lookups.add_uninitialized(len(parts))
@@ -386,14 +419,13 @@ class TransitionTables:
             _, fresh = self.sparse_keys.add(np.array(list(self._new_sparse_entries))[:, None])
             self.sparse_entries.add(np.array(list(self._new_sparse_entries.values()))[fresh])
             self._new_sparse_entries = {}
-        self._is_settled, self._synced_lookups, self._synced_values = True, len(self._evaluators), sizes
 
     def _write_moves(self) -> None:
         """Append the kernel's records for the new moves."""
         records, all_puts, differences = [], list[int](), list[int]()
         first, first_put, previous = self.moves.count, self.puts.count, None
         for number, move in enumerate(self.move_list[first:], first):
-            action, changes, puts, then, awaits, is_cut, is_optional, _ = move
+            action, changes, puts, then, awaits, is_cut, is_optional, _, for_each = move
             run, put, is_same = self._runs[number], first_put + len(all_puts), True
             for part, before, after in changes:
                 if after != before:
@@ -408,11 +440,8 @@ class TransitionTables:
                 may_sleep = not is_cut and not (is_same and puts)
                 is_simple = may_sleep and run == 1 and not writes
                 flags = *fault_flags, is_cut, writes, may_sleep, is_simple and is_same, is_simple
-            records.append(
-                _pack_move(
-                    run, then, put, len(puts), awaits, *flags, is_optional, self._only_continues[number]
-                )
-            )
+            continues = self._only_continues[number], for_each
+            records.append(_pack_move(run, then, put, len(puts), awaits, *flags, is_optional, *continues))
             all_puts += puts
         # As bytes, because NumPy would copy records field by field.
         self.moves.add_uninitialized(len(records)).view(np.uint8).data[:] = b"".join(records)

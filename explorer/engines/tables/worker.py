@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Sequence
+from functools import partial
 from typing import Any, NamedTuple, cast
 
 import numpy as np
@@ -149,6 +150,7 @@ class Worker:
         symmetry: whether to merge states that differ only in the names of interchangeable nodes.
         known: an earlier worker for the same system, whose tables are reused. Symmetry is tested while tables are
             filled, so it applies only if they were created with it.
+        is_replayed: whether the tables must be rebuilt from their journal, as for a checkpoint or another MPI rank.
     """
 
     def __init__(
@@ -159,8 +161,9 @@ class Worker:
         *,
         symmetry: bool = False,
         known: Worker | None = None,
+        is_replayed: bool = False,
     ) -> None:
-        kind: Any = ProtocolTables
+        kind: Any = partial(ProtocolTables, needs_all_entries=is_replayed)
         if isinstance(system, Shared):
             from .shared import SharedTables  # a protocol should not wait for this import
 

@@ -241,7 +241,8 @@ class OrbitEvaluator:
             found = cached.renamed_fields[id(names), in_order] = []
             for side, part, shown in cached.shown:
                 under: Callable[[Any], Any] = partial(symmetry.action_renamed, names=names, in_order=in_order)
-                before, values = 0, model.actions
+                values: Sequence[Any] = model.actions
+                before = 0
                 if side != MOVE:
                     before, under = symmetry.part_renamed(part, names)
                     values = model.parts[before].values
