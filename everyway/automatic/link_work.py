@@ -1,58 +1,44 @@
-"""The work of the table entries for links, which the counts of states, transitions and moves do not include.
+"""The work for the distinct values of links, which the counts of states, transitions and moves do not include.
 
-Each distinct value of a link needs entries of its own, and each entry copies its messages. In most models a link has a
-few hundred values, which all states share. But n different messages on an unordered link give it 2**n values, and a
-growing queue has a new one in nearly every state. These entries then take nearly all the time of a search.
+In most models a link has a few hundred values, which all states share. But n different messages on an unordered link
+give it 2**n values, and a growing queue has a new one in nearly every state. Each value then costs time in proportion
+to its messages: little if the kernel computes its steps (``long_links.py``), and much if Python does.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from weakref import WeakKeyDictionary
 
 import numpy as np
 
-from everyway.explorer.engines.tables.arrays import GrowingArray, slices
-from everyway.explorer.engines.tables.kernel import Numbers, Rows
+from everyway.explorer.engines.tables.arrays import GrowingArray, distinct, slices
+from everyway.explorer.engines.tables.kernel import Rows
+from everyway.explorer.engines.tables.link_arrays import LinkArrays
+from everyway.explorer.engines.tables.link_values import arrays_of, lengths_of
 from everyway.explorer.engines.tables.transitions import Part, TransitionTables
-from everyway.language.network import Link
 
 WORK_PER_MESSAGE = 1.5e-5
-"""The work for each message in each distinct value of a link, in units of about a second."""
+"""The work for each message in each distinct value that has table entries, in units of about a second."""
 FREE_MESSAGES = 100_000
-"""So many messages in the values of one link are not counted. The work of a move allows for them."""
+"""So many of those messages on one link are not counted. The work of a move allows for them."""
+WORK_PER_KERNEL_MESSAGE = 3e-6
+"""The same for a long value in the kernel. It has no moves of its own, so none of its messages is free. The price
+allows for building the value in Python, as for a promise that reads it; the kernel alone is several times as fast. With
+a lower price, the plan raises the duplicates of a small draft to 12, and cannot repeat that check in a larger bound."""
+
+_totals: WeakKeyDictionary[Part, tuple[int, int]] = WeakKeyDictionary()
+"""The number of a link's values that have been measured, and of their messages. Hundreds of searches share them."""
 
 
-class _Lengths:
-    """The number of messages in each value of one link."""
-
-    def __init__(self, values: Sequence[Link]) -> None:
-        self._values, self._lengths = values, GrowingArray(np.int64)
-        self.total = 0
-
-    def update(self) -> None:
-        """Measure the values that the tables have gained since the last call."""
-        if self._lengths.count < len(self._values):
-            lengths = [link.count for link in self._values[self._lengths.count :]]
-            self._lengths.add(lengths)
-            self.total += sum(lengths)
-
-    def sum_of(self, numbers: Numbers) -> int:
-        """Return the number of messages in some values."""
-        return int(self._lengths.read(numbers).sum())
-
-
-_known_lengths: WeakKeyDictionary[Part, _Lengths] = WeakKeyDictionary()
-"""Hundreds of searches share the same tables, and would otherwise measure the same values."""
-
-
-def _lengths_of(part: Part) -> _Lengths:
-    """Return the lengths of all present values of a link."""
-    if (lengths := _known_lengths.get(part)) is None:
-        lengths = _known_lengths[part] = _Lengths(part.values)
-    lengths.update()
-    return lengths
+def _messages_in_tables(part: Part) -> int:
+    """Return the number of messages in all present values of a link."""
+    measured, total = _totals.get(part, (0, 0))
+    if measured < len(part.values):
+        total += int(lengths_of(part.values, np.arange(measured, len(part.values))).sum())
+        _totals[part] = len(part.values), total
+    return total
 
 
 class _Occurrences:
@@ -60,7 +46,8 @@ class _Occurrences:
 
     def __init__(self) -> None:
         self.states = 0
-        self.messages = 0
+        self.python_messages = 0
+        self.kernel_messages = 0
         self.has_occurred = GrowingArray(np.bool_)
 
 
@@ -71,6 +58,7 @@ class LinkWork:
         model: the tables.
         channels: the part of each link, by its ends. The tables may add further links.
         read_rows: returns some states of the search.
+        is_symmetric: whether the search uses symmetry, for which Python renames long values too.
     """
 
     def __init__(
@@ -78,29 +66,44 @@ class LinkWork:
         model: TransitionTables,
         channels: Mapping[tuple[int, int], int],
         read_rows: Callable[[slice], Rows],
+        *,
+        is_symmetric: bool = False,
     ) -> None:
         self._model, self._channels, self._read_rows = model, channels, read_rows
+        self._is_symmetric = is_symmetric
         self._occurrences: defaultdict[int, _Occurrences] = defaultdict(_Occurrences)
 
     def up_to(self, states: int) -> float:
         """Return the work for the first ``states`` states. That number must not be less than in an earlier call."""
-        messages = 0
+        python_messages = kernel_messages = 0
         for part in self._channels.values():
-            lengths = _lengths_of(self._model.parts[part])
+            held = self._model.parts[part]
             # The states have only values from the tables. If all of those are free, no state needs to be read.
-            if lengths.total > FREE_MESSAGES:
-                messages += max(0, self._count_messages(part, lengths, states) - FREE_MESSAGES)
-        return WORK_PER_MESSAGE * messages
+            if self._arrays_of(held) is not None or _messages_in_tables(held) > FREE_MESSAGES:
+                known = self._count_messages(part, states)
+                python_messages += max(0, known.python_messages - FREE_MESSAGES)
+                kernel_messages += known.kernel_messages
+        return WORK_PER_MESSAGE * python_messages + WORK_PER_KERNEL_MESSAGE * kernel_messages
 
-    def _count_messages(self, part: int, lengths: _Lengths, states: int) -> int:
-        """Return the number of messages in the distinct values that a link has in the first states."""
-        known = self._occurrences[part]
-        has_occurred = known.has_occurred
-        has_occurred.add(np.zeros(len(self._model.parts[part].values) - has_occurred.count, np.bool_))
+    def _arrays_of(self, part: Part) -> LinkArrays | None:
+        """Return the kernel's arrays, if they spare Python the long values of a link."""
+        return None if self._is_symmetric else arrays_of(part.values)
+
+    def _count_messages(self, part: int, states: int) -> _Occurrences:
+        """Count the messages in the distinct values that a link has in the first states."""
+        known, held = self._occurrences[part], self._model.parts[part]
+        has_occurred, arrays = known.has_occurred, self._arrays_of(held)
         for block in slices(states, first=known.states):
+            has_occurred.add(np.zeros(len(held.values) - has_occurred.count, np.bool_))
             numbers = self._model.layout.column(self._read_rows(block), part)
-            new = np.unique(numbers[~has_occurred.read(numbers)])
-            has_occurred.write(new, True)
-            known.messages += lengths.sum_of(new)
+            numbers = numbers[~has_occurred.read(numbers)]
             known.states = block.stop
-        return known.messages
+            if not len(numbers):
+                continue
+            new = numbers[distinct(numbers[:, None])[1]]
+            has_occurred.write(new, True)
+            lengths = lengths_of(held.values, new)
+            kernel_messages = 0 if arrays is None else int(lengths[arrays.are_long(new)].sum())
+            known.kernel_messages += kernel_messages
+            known.python_messages += int(lengths.sum()) - kernel_messages
+        return known

@@ -7,7 +7,7 @@ same in every process, and does not depend on the order in which the tables were
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import combinations
 from typing import Any
@@ -15,13 +15,14 @@ from typing import Any
 import attrs
 import numpy as np
 
+from everyway.explorer.engines.tables.arrays import NONE, GrowingArray
 from everyway.explorer.engines.tables.kernel import Array, Numbers, Rows
+from everyway.explorer.engines.tables.link_values import distinct_messages
 from everyway.explorer.engines.tables.parts import NodeValue
 from everyway.explorer.engines.tables.protocol import ProtocolTables
 from everyway.explorer.renaming import CachingSerializer, digest, serialize
 from everyway.language.faults import without_unused_kinds
 from everyway.language.message import Envelope
-from everyway.language.network import Link
 from everyway.language.shared import Shared, groups_of
 from everyway.language.system import System
 
@@ -58,30 +59,29 @@ def symmetric_groups(system: System | Shared) -> list[list[str]]:
 class _PartFacts:
     """The facts of each value of one part, computed when a state first has that value."""
 
-    def __init__(self, values: list[Any], describe: Callable[[Any], list[int]]) -> None:
+    def __init__(self, values: Sequence[Any], describe: Callable[[int], list[int]]) -> None:
         self._values, self._describe = values, describe
-        self._facts = np.zeros((1, 0), np.int64)
-        self._is_known = np.zeros(0, np.bool_)
-
-    @property
-    def count(self) -> int:
+        self.count = 0
         """The number of values that have been described."""
-        return int(np.count_nonzero(self._is_known))
+        self._facts = np.zeros((1, 0), np.int64)
+        self._columns = GrowingArray(np.int32)
+        """Each value's column in ``_facts``, or ``NONE``. The tables may have many more values than this search."""
 
     def of(self, numbers: Numbers) -> Array:
         """Return a column of facts for each value, padded with 0."""
-        if len(self._is_known) < (count := len(self._values)):
-            self._facts, self._is_known = (
-                np.pad(self._facts, ((0, 0), (0, count))),
-                np.pad(self._is_known, (0, count)),
-            )
-        for number in set(numbers[~self._is_known.take(numbers)].tolist()):
-            facts = sorted(self._describe(self._values[number]))[:MAX_FACTS_PER_PART]
+        if self._columns.count < len(self._values):
+            self._columns.add(np.full(len(self._values) - self._columns.count, NONE))
+        new = set(numbers[self._columns.read(numbers) == NONE].tolist())
+        if self._facts.shape[1] < (needed := self.count + len(new)):
+            self._facts = np.pad(self._facts, ((0, 0), (0, needed)))
+        for number in new:
+            facts = sorted(self._describe(number))[:MAX_FACTS_PER_PART]
             if len(facts) > len(self._facts):
                 self._facts = np.pad(self._facts, ((0, len(facts) - len(self._facts)), (0, 0)))
-            self._facts[: len(facts), number] = facts
-            self._is_known[number] = True
-        return self._facts.take(numbers, 1)
+            self._facts[: len(facts), self.count] = facts
+            self._columns.set_item(number, self.count)
+            self.count += 1
+        return self._facts.take(self._columns.read(numbers), 1)
 
 
 class Facts:
@@ -123,7 +123,17 @@ class Facts:
             wholes += [_mix(one + other) for one, other in combinations(wholes, 2)]
         return field_facts, np.vstack([*wholes, *by_part.values()])
 
-    def _described_parts(self) -> Iterator[tuple[int, Callable[[Any], list[int]]]]:
+    def _described_parts(self) -> Iterator[tuple[int, Callable[[int], list[int]]]]:
+        """Yield the parts that have facts, each with the function that computes them from a value number."""
+        for part, describe in self._parts_except_links():
+            yield part, partial(self._of_number, part, describe)
+        for _, part in sorted(self._tables.channels.items()):
+            yield part, partial(self._of_link, part)
+
+    def _of_number(self, part: int, describe: Callable[[Any], list[int]], number: int) -> list[int]:
+        return describe(self._tables.model.parts[part].values[number])
+
+    def _parts_except_links(self) -> Iterator[tuple[int, Callable[[Any], list[int]]]]:
         tables = self._tables
         for part in tables.nodes:
             yield part, partial(self._of_node, part)
@@ -136,8 +146,6 @@ class Facts:
             yield tables.left, self._of_budgets
         if tables.cut_links is not None:
             yield tables.cut_links, lambda links: self._of_field(b"cut links", links, None) if links else []
-        for ends in sorted(tables.channels):
-            yield tables.channels[ends], self._of_link
 
     def _of_budgets(self, left: tuple[int, ...]) -> list[int]:
         return self._of_field(b"faults left", without_unused_kinds(left), None) if any(left) else []
@@ -154,8 +162,9 @@ class Facts:
     def _of_variable(self, cell: Any, value: Any) -> list[int]:
         return self._of_field(self._write(cell, None), value, None)
 
-    def _of_link(self, link: Link) -> list[int]:
-        return list(set(map(self._of_message, link.content())))
+    def _of_link(self, part: int, number: int) -> list[int]:
+        messages = distinct_messages(self._tables.model.parts[part].values, number)
+        return list(set(map(self._of_message, messages)))
 
     def _of_message(self, envelope: Envelope) -> int:
         if (fact := self._message_facts.get(envelope)) is None:

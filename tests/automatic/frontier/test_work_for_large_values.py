@@ -13,6 +13,7 @@ from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.engines.reduction.search import ReducedSearch
+from everyway.explorer.engines.tables.link_values import MAX_SHORT_LENGTH
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -74,9 +75,26 @@ def test_the_work_is_that_of_the_distinct_links_in_the_states(monkeypatch, model
             for receiver, mailbox in enumerate(search.world(number).mailboxes):
                 for sender, link in mailbox.links:
                     links.setdefault((sender, receiver), set()).add(link)
-        counted = sum(max(0, sum(link.count for link in values) - free) for values in links.values())
-        assert counted > 0 or free
-        assert search.effort.extra_work == pytest.approx(link_work.WORK_PER_MESSAGE * counted)
+        expected = 0
+        for values in links.values():
+            short = sum(link.count for link in values if link.count <= MAX_SHORT_LENGTH)
+            long = sum(link.count for link in values) - short
+            expected += (
+                link_work.WORK_PER_MESSAGE * max(0, short - free) + link_work.WORK_PER_KERNEL_MESSAGE * long
+            )
+        assert expected > 0 or free
+        assert search.effort.extra_work == pytest.approx(expected)
+
+
+def test_a_long_value_costs_as_much_as_a_short_one_where_python_computes_its_steps(monkeypatch):
+    monkeypatch.setattr(link_work, "FREE_MESSAGES", 0)
+    faults = Faults()
+    search = search_of(Orders(), faults, 400, width=1_000)
+    rows = search.store.read("rows", slice(0, search.store.count))
+    symmetric = link_work.LinkWork(search.model, search.tables.channels, rows.__getitem__, is_symmetric=True)
+    monkeypatch.setattr("everyway.explorer.engines.tables.parts.CONTAINERS", ())
+    without_kernel = search_of(Orders(), faults, 400, width=1_000)
+    assert symmetric.up_to(len(rows)) == without_kernel.effort.extra_work > search.effort.extra_work
 
 
 @pytest.mark.parametrize("model", [Orders(), OrdersInOrder()], ids=["bag", "fifo"])
@@ -90,7 +108,7 @@ def test_a_limit_on_work_limits_the_links_in_the_tables(model):
 def test_a_novelty_search_counts_the_links_too():
     search = NoveltySearch(System(Orders()), Orders().promises()).advance(4.0)
     counted = messages_in_tables(search.worker.tables) - link_work.FREE_MESSAGES
-    assert 0 < link_work.WORK_PER_MESSAGE * counted < search.work
+    assert 0 < link_work.WORK_PER_KERNEL_MESSAGE * counted < search.work
 
 
 def test_a_small_finite_model_has_no_work_for_links():

@@ -19,6 +19,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
 from everyway.explorer.engines.tables.arrays import slices
+from everyway.explorer.engines.tables.link_values import relevant_to_growth
 from everyway.explorer.engines.tables.order import Beam
 from everyway.explorer.engines.tables.search import FIRST_SCOUTED_LEVEL, NARROW_LEVEL, TableSearch
 from everyway.explorer.engines.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
@@ -72,7 +73,10 @@ class SharedTableSearch(TableSearch):
 
     def _reset(self) -> None:
         super()._reset()
-        self._link_work = LinkWork(self.model, self.tables.channels, partial(self.store.read, "rows"))
+        read_rows = partial(self.store.read, "rows")
+        self._link_work = LinkWork(
+            self.model, self.tables.channels, read_rows, is_symmetric=self.symmetry is not None
+        )
 
     def _finds_new_livelocks(self) -> bool:
         return self._count_repetition(is_repeated=super()._finds_new_livelocks())
@@ -188,7 +192,7 @@ class SharedTableSearch(TableSearch):
         return steadily_growing(values, len(ancestors) - 1)
 
     def _first_occurrences(self) -> Iterator[tuple[int, int, int]]:
-        """Yield for each value of each part the numbers of its first state, of the part, and of the value."""
+        """Yield for each relevant value of each part the numbers of its first state, of the part, and of the value."""
         for position, part in enumerate(self.model.parts):
             is_new = np.ones(len(part.values), np.bool_)
             for block in slices(self.store.count):
@@ -196,7 +200,9 @@ class SharedTableSearch(TableSearch):
                 offsets = np.flatnonzero(is_new[column])
                 numbers, first = np.unique(column[offsets], return_index=True)
                 is_new[numbers] = False
-                for offset, number in zip(offsets[first].tolist(), numbers.tolist(), strict=True):
+                offsets = np.sort(offsets[first])
+                offsets = offsets[relevant_to_growth(part.values, column[offsets])]
+                for offset, number in zip(offsets.tolist(), column[offsets].tolist(), strict=True):
                     yield block.start + offset, position, number
 
     def is_shortest_run(self, prop: Property, path: Path) -> bool:
