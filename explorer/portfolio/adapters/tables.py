@@ -155,6 +155,8 @@ class _WorkEstimate:
     def __call__(self, search: TableSearch) -> float:
         statistics = search.statistics
         calls = len(search.model.journal) + search.worker.property_tables.evaluations
+        # These are faster than calls. But a link that fills up is the usual sign of growth, which must be noted early.
+        calls += search.model.kernel_values
         work = (
             WORK_PER_TRANSITION * search.operations
             + WORK_PER_LEVEL * statistics.depth
