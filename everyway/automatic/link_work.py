@@ -2,7 +2,7 @@
 
 In most models a link has a few hundred values, which all states share. But n different messages on an unordered link
 give it 2**n values, and a growing queue has a new one in nearly every state. Each value then costs time in proportion
-to its messages: little if the kernel computes its steps (``long_links.py``), and much if Python does.
+to its messages: little if the kernel computes its steps (``links/operations.py``), and much if Python does.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ import numpy as np
 
 from everyway.explorer.engines.tables.arrays import GrowingArray, distinct, slices
 from everyway.explorer.engines.tables.kernel import Rows
-from everyway.explorer.engines.tables.link_arrays import LinkArrays
-from everyway.explorer.engines.tables.link_values import arrays_of, lengths_of
+from everyway.explorer.engines.tables.links.arrays import LinkArrays
+from everyway.explorer.engines.tables.links.values import arrays_of, lengths_of
 from everyway.explorer.engines.tables.transitions import Part, TransitionTables
 
 WORK_PER_MESSAGE = 1.5e-5

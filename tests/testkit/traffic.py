@@ -20,7 +20,8 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.explorer.engines.tables import link_arrays, link_values
+from everyway.explorer.engines.tables.links import arrays as link_arrays
+from everyway.explorer.engines.tables.links import values as link_values
 
 
 class Data(Message):

@@ -17,7 +17,7 @@ import numpy as np
 
 from everyway.explorer.engines.tables.arrays import NONE, GrowingArray
 from everyway.explorer.engines.tables.kernel import Array, Numbers, Rows
-from everyway.explorer.engines.tables.link_values import distinct_messages
+from everyway.explorer.engines.tables.links.values import distinct_messages
 from everyway.explorer.engines.tables.parts import NodeValue
 from everyway.explorer.engines.tables.protocol import ProtocolTables
 from everyway.explorer.renaming import CachingSerializer, digest, serialize

@@ -5,8 +5,7 @@ See ``docs/internals/engine.md``.
 The tables:
     Start with ``transitions.py``: parts, lookups and moves. ``layout.py`` packs parts into rows. ``parts.py`` and
     ``protocol.py`` encode a protocol under its faults, ``shared.py`` a model with shared variables, whose sets and maps
-    ``elements/`` tracks by element. ``long_links.py`` lets the kernel compute the steps of links with many messages,
-    whose values are in ``link_values.py``, ``link_arrays.py`` and ``links.h``.
+    ``elements/`` tracks by element. ``links/`` lets the kernel compute the steps of links with many messages.
 
 The work on a block of states (``worker.py``):
     ``steps.py`` and ``expansion.py`` find the steps, with ``observers.py`` for observers, and ``timeouts.py`` and

@@ -17,7 +17,7 @@ from everyway.explorer.control.bottleneck import (
     is_bottleneck,
 )
 
-from .link_values import LinkValues
+from .links.values import LinkValues
 from .parts import NodeValue
 from .properties import PropertyTables
 from .protocol import ProtocolTables

@@ -1,7 +1,7 @@
 /* The loops of the table engine that run for every state: row sets, steps, symmetry, and cache keys of properties.
 
    kernel.py and loops.py call them and document the arguments; transitions.py describes lookups, moves and entries.
-   links.h has the values of long links, and long_links.py describes their operations.
+   links.h has the values of long links, and links/operations.py describes their operations.
    This is a plain shared library without Python's headers, compiled when everyway is installed. */
 
 #include <stdint.h>
@@ -111,7 +111,7 @@ void everyway_fill(const RowSet *set) { BY_WIDTH(set->words, fill, *set); }
 
 #include "links.h"
 
-/* The arrays of transitions.py and long_links.py. */
+/* The arrays of transitions.py and links/operations.py. */
 
 typedef struct {
   int32_t number, part, word, shift;

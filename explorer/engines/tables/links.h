@@ -1,4 +1,4 @@
-/* The values of a bag or a queue, and the operations on them. link_arrays.py owns the memory and describes the format.
+/* The values of a bag or a queue, and the operations on them. links/arrays.py owns the memory and describes the format.
 
    Only kernel.c includes this file. */
 
@@ -20,7 +20,7 @@ typedef struct {
   const int32_t *ranks; /* The position of each message in the order of a bag. */
 } Links;
 
-/* `Operator` in link_arrays.py documents these. */
+/* `Operator` in links/arrays.py documents these. */
 enum { PUT = 1, TAKE, REPEAT, BREAK, COUNT_COPIES, COUNT_RUNS, FOR_DELIVERABLE, FOR_DISTINCT };
 
 #define NO_ROOM (-1)

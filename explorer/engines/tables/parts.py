@@ -25,8 +25,8 @@ from everyway.language.world import World
 from .arrays import GrowingArray
 from .encoding import attribute
 from .kernel import Mask, Rows
-from .link_values import CONTAINERS
-from .long_links import LongLinkTables
+from .links.operations import LongLinkTables
+from .links.values import CONTAINERS
 from .transitions import TransitionTables
 
 MIN_INDEXED_MESSAGES = 3
@@ -84,7 +84,7 @@ class ProtocolParts:
         system: the protocol under its faults.
         time_limit: interrupts its handlers when time is up.
         needs_all_entries: whether every step must come from table entries by value, which the journal records. This
-            rules out ``long_links.py``.
+            rules out ``links/operations.py``.
     """
 
     def __init__(self, system: System, time_limit: TimeLimit, *, needs_all_entries: bool = False) -> None:

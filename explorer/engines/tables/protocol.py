@@ -33,7 +33,7 @@ from everyway.support.naming import order_key
 
 from .due_timeouts import DueTable
 from .encoding import NOBODY, Source
-from .link_arrays import Operator
+from .links.arrays import Operator
 from .observers import ObserverTable
 from .parts import LinkIndex, NodeValue, ProtocolParts
 from .symmetry.symmetry import Symmetry

@@ -37,7 +37,7 @@ from .diagnosis import BottleneckFinder
 from .expansion import Expander
 from .explored import ExploredStates
 from .kernel import Numbers
-from .link_values import relevant_to_growth
+from .links.values import relevant_to_growth
 from .livelocks import on_cycles
 from .order import Beam, BreadthFirst, DepthFirst
 from .scout import MAX_QUEUE, Scout

@@ -95,7 +95,7 @@ class TableMove(NamedTuple):
     written: Any = None
     """If a crash interrupts the step: the state that the handler returned, for observers."""
     for_each: bool = False
-    """Whether the move stands for the entries that ``then`` has for the messages of a long link; see ``long_links.py``.
+    """Whether the move stands for the entries that ``then`` has for the messages of a long link; see ``links/``.
     It is alone in its list, and the kernel follows it only as the first move of a step."""
 
 
@@ -173,7 +173,7 @@ class TransitionTables:
         self.sparse_keys, self.sparse_entries = RowSet(1), GrowingArray(np.int32)
         """The evaluated queries about sparse parts, and their entries."""
         self.operations_address = NULL
-        """The address of the records of ``long_links.py``, if there are any."""
+        """The address of the records of ``links/operations.py``, if there are any."""
         self._new_sparse_entries: dict[int, int] = {}
         self._synced_lookups, self._synced_values = 0, list[int]()
         """The number of lookups, and of each part's values, at the last ``sync``. ``sparse_keys`` has no later ones."""
@@ -208,7 +208,7 @@ class TransitionTables:
 
     @property
     def kernel_values(self) -> int:
-        """The number of values in the kernel's arrays, most of which have no entries; see ``long_links.py``."""
+        """The number of values in the kernel's arrays, most of which have no entries; see ``links/operations.py``."""
         return 0
 
     def _note_new_values(self, part: Part) -> None:

@@ -13,7 +13,7 @@ from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.engines.reduction.search import ReducedSearch
-from everyway.explorer.engines.tables.link_values import MAX_SHORT_LENGTH
+from everyway.explorer.engines.tables.links.values import MAX_SHORT_LENGTH
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 

@@ -19,7 +19,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
 from everyway.explorer.engines.tables.arrays import slices
-from everyway.explorer.engines.tables.link_values import relevant_to_growth
+from everyway.explorer.engines.tables.links.values import relevant_to_growth
 from everyway.explorer.engines.tables.order import Beam
 from everyway.explorer.engines.tables.search import FIRST_SCOUTED_LEVEL, NARROW_LEVEL, TableSearch
 from everyway.explorer.engines.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable

@@ -10,9 +10,10 @@ from everyway import Envelope, Faults, Limits, Network, System, always, check
 from everyway.automatic.frontier.checks.shared_tables import SharedTableSearch
 from everyway.explorer.control.memory import MemoryBudget
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.engines.tables import link_arrays, link_values
-from everyway.explorer.engines.tables.link_arrays import Operator
-from everyway.explorer.engines.tables.link_values import LinkValues, distinct_messages, lengths_of
+from everyway.explorer.engines.tables.links import arrays as link_arrays
+from everyway.explorer.engines.tables.links import values as link_values
+from everyway.explorer.engines.tables.links.arrays import Operator
+from everyway.explorer.engines.tables.links.values import LinkValues, distinct_messages, lengths_of
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.growth.probe import PROBE_AFTER_WORK
 from everyway.explorer.portfolio.adapters.tables import _WorkEstimate

@@ -17,14 +17,14 @@ from typing import NamedTuple
 
 import numpy as np
 
+from everyway.explorer.engines.tables.arrays import GrowingArray
+from everyway.explorer.engines.tables.kernel import Array
+from everyway.explorer.engines.tables.transitions import KNOWN_BIT, Part, Query, TableMove, TransitionTables
 from everyway.language.message import Envelope
 from everyway.language.network import Link
 
-from .arrays import GrowingArray
-from .kernel import Array
-from .link_arrays import MAX_VALUE_ROOM, LinkArrays, Operator
-from .link_values import LinkValues, arrays_of
-from .transitions import KNOWN_BIT, Part, Query, TableMove, TransitionTables
+from .arrays import MAX_VALUE_ROOM, LinkArrays, Operator
+from .values import LinkValues, arrays_of
 
 KEY_BIT = 1 << 31
 """Marks a query about a key instead of a value. Its entry is stored with those of the sparse parts."""

@@ -18,9 +18,8 @@ from typing import Any
 import numpy as np
 
 from everyway.explorer.control.memory import MemoryBudget
+from everyway.explorer.engines.tables.kernel import Mask, Numbers, address_of, call, library
 from everyway.language.message import Envelope, envelope_order
-
-from .kernel import Mask, Numbers, address_of, call, library
 
 FIRST_VALUE_ROOM, FIRST_RUN_ROOM = 1 << 10, 1 << 13
 """The initial capacities. That for values is a power of two."""

@@ -9,11 +9,11 @@ from typing import overload
 import numpy as np
 
 from everyway.explorer.control.memory import MemoryBudget
+from everyway.explorer.engines.tables.kernel import Numbers
 from everyway.language.message import Envelope
 from everyway.language.network import Bag, Connection, Link, Queue
 
-from .kernel import Numbers
-from .link_arrays import LinkArrays, Operator, Run
+from .arrays import LinkArrays, Operator, Run
 
 MAX_SHORT_LENGTH = 3
 """A value with more messages is *long*. Short values are few, and table entries of their own are the fastest way."""
