@@ -13,7 +13,7 @@ from testkit.questions import FEW, properties_for, questions
 from testkit.random_cases import CAMPAIGN, tried
 from testkit.traffic import has_long_link, random_traffic, set_link_limits
 
-from everyway import Faults, Limits, Network, System
+from everyway import Faults, Limits, Network, System, at_most
 from everyway.explorer import Exploration
 from everyway.explorer.control.time_limit import TimeLimit
 from everyway.explorer.engines.tables import search as table_search
@@ -50,8 +50,13 @@ def random_system(rng, protocol, network, *kinds):
     budgets = {}
     for kind in (*kinds, *rng.choice([[], ["losses"], ["duplicates"]])):
         budgets |= {kind: 1} | REPAIRED.get(kind, {})
+    for kind in ("losses", "duplicates"):
+        if kind in budgets and rng.random() < 0.2:
+            budgets[kind] = at_most(1, "Ack")
     is_late = network is not Network.SET and ("premature" in kinds or rng.random() < 0.5)
-    return System(protocol, Faults(**budgets), network=network, timeouts="late" if is_late else "early")
+    timeouts = "late" if is_late else "early"
+    copies = None if network is Network.SET else rng.choice([None, 2])
+    return System(protocol, Faults(**budgets), network=network, timeouts=timeouts, copies=copies)
 
 
 def assert_same_search(reference, search):

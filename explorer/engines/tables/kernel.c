@@ -315,22 +315,20 @@ INLINE _Bool take_list(const Tables *restrict tables, Steps *restrict steps, Ori
   return 0;
 }
 
-/* Take the list of moves for each message that a lookup visits in a long value; return the same as `take_list`. */
-__attribute__((noinline)) static _Bool take_each(const Tables *tables, Steps *steps, const Origin *from,
-                                                 const Lookup *lookup) {
+/* Follow the list of moves for each message that a lookup visits in a long value. */
+__attribute__((noinline)) static void take_each(const Tables *tables, Steps *steps, const Origin *from,
+                                                const Lookup *lookup) {
   const Operation *operation = tables->operations + lookup->number;
   const Links *links = operation->links;
   int64_t words = tables->words, after[words], value = from->row[lookup->word] >> lookup->shift & lookup->mask;
   const Run *first = links->runs + links->begins[value], *end = links->runs + links->begins[value + 1];
   if (links->is_queue && operation->operator == FOR_DELIVERABLE) end = first + 1;
-  _Bool is_busy = 0;
   for (const Run *run = first; run < end; run++) {
     if (links->is_queue && !is_first_run(first, run)) continue;
     int32_t list = sparse_entry(tables, (int64_t)lookup->number << 32 | KEY_BIT | run->message, from->at);
     if (list < 0) list = list_of(tables, tables->lookups - list, from->row, from->at, words);
-    if (list) is_busy |= BY_WIDTH(words, take_list, tables, steps, *from, list, after);
+    if (list) BY_WIDTH(words, follow, tables, steps, *from, from->row, list, after);
   }
-  return is_busy;
 }
 
 /* Take the lists of moves that the sources offer in a state. If `asleep` is given, most are only counted. */
@@ -347,7 +345,7 @@ INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin fr
     }
     if (move->for_each) {
       Origin origin = from; /* A copy, so that `from` can stay in registers. */
-      is_busy |= take_each(tables, steps, &origin, tables->lookups + move->then);
+      take_each(tables, steps, &origin, tables->lookups + move->then);
       continue;
     }
     /* These moves, such as the deliveries of a set network, change nothing, so no row is built for them. */
