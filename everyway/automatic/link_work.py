@@ -13,20 +13,12 @@ from weakref import WeakKeyDictionary
 
 import numpy as np
 
+from everyway.explorer.control import prices
 from everyway.explorer.engines.tables.arrays import GrowingArray, distinct, slices
 from everyway.explorer.engines.tables.kernel import Rows
 from everyway.explorer.engines.tables.links.arrays import LinkArrays
 from everyway.explorer.engines.tables.links.values import arrays_of, lengths_of
 from everyway.explorer.engines.tables.transitions import Part, TransitionTables
-
-WORK_PER_MESSAGE = 1.5e-5
-"""The work for each message in each distinct value that has table entries, in units of about a second."""
-FREE_MESSAGES = 100_000
-"""So many of those messages on one link are not counted. The work of a move allows for them."""
-WORK_PER_KERNEL_MESSAGE = 3e-6
-"""The same for a long value in the kernel. It has no moves of its own, so none of its messages is free. The price
-allows for building the value in Python, as for a promise that reads it; the kernel alone is several times as fast. With
-a lower price, the plan raises the duplicates of a small draft to 12, and cannot repeat that check in a larger bound."""
 
 _totals: WeakKeyDictionary[Part, tuple[int, int]] = WeakKeyDictionary()
 """The number of a link's values that have been measured, and of their messages. Hundreds of searches share them."""
@@ -79,11 +71,11 @@ class LinkWork:
         for part in self._channels.values():
             held = self._model.parts[part]
             # The states have only values from the tables. If all of those are free, no state needs to be read.
-            if self._arrays_of(held) is not None or _messages_in_tables(held) > FREE_MESSAGES:
+            if self._arrays_of(held) is not None or _messages_in_tables(held) > prices.FREE_LINK_MESSAGES:
                 known = self._count_messages(part, states)
-                python_messages += max(0, known.python_messages - FREE_MESSAGES)
+                python_messages += max(0, known.python_messages - prices.FREE_LINK_MESSAGES)
                 kernel_messages += known.kernel_messages
-        return WORK_PER_MESSAGE * python_messages + WORK_PER_KERNEL_MESSAGE * kernel_messages
+        return prices.LINK_MESSAGE * python_messages + prices.LINK_KERNEL_MESSAGE * kernel_messages
 
     def _arrays_of(self, part: Part) -> LinkArrays | None:
         """Return the kernel's arrays, if they spare Python the long values of a link."""

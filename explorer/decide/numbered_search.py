@@ -8,8 +8,8 @@ from functools import partial
 
 from attrs import evolve
 
+from everyway.explorer.control import prices
 from everyway.explorer.engine import Allowance, Search_co
-from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
 from everyway.explorer.portfolio.routes import explicit_work
 from everyway.explorer.safeguards.stalls.held_timers import WaitingTimers, find_waiting_timers
 from everyway.explorer.safeguards.stalls.numbered_traffic import (
@@ -70,7 +70,7 @@ def decide_with_numbered_cycles(
     expansions = rule.expansions
     confirm_verdicts = partial(confirmed_verdicts, numbered, decision.search, decision.verdicts)
     confirmed = decision.search.time_limit.try_call(confirm_verdicts) or ()
-    work += WORK_PER_EXPANSION * (rule.expansions - expansions)
+    work += prices.LOOKAHEAD_EXPANSION * (rule.expansions - expansions)
     return decision.with_verdicts(confirmed).with_more_work(work)
 
 

@@ -12,6 +12,7 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from everyway.explorer.control import prices
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
 from everyway.language.semantics.bound import Bound, size_of
@@ -24,8 +25,6 @@ MIN_INCREASES = 5
 """A part grows steadily if its largest size increases at this many depths, and in each quarter of a search's depth."""
 MIN_DEPTH = 12
 """In a shallower search, a counter with a small bound may still be rising."""
-WORK_PER_ELEMENT, FREE_ELEMENTS = 1.2e-5, 12
-"""The work of a call of the model for each element of a collection beyond the free ones, in units of about a second."""
 SUGGESTED_RISES = 3
 FIELD_SEPARATOR = ", field "
 
@@ -201,7 +200,7 @@ def steadily_growing(values: Iterable[tuple[str, Any, int]], depth: int) -> Grow
 
 def extra_work_per_call(state: Any) -> float:
     """Return how much longer a call of the model takes because of the longest mailbox, field or variable of a state."""
-    return WORK_PER_ELEMENT * max(0, longest_part(state) - FREE_ELEMENTS)
+    return prices.CALL_ELEMENT * max(0, longest_part(state) - prices.FREE_CALL_ELEMENTS)
 
 
 def longest_part(state: Any) -> int:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any
 
+from everyway.explorer.control import prices
 from everyway.language.action import Action
 from everyway.language.semantics.runs import Transition
 from everyway.language.shared import Act
@@ -24,8 +25,6 @@ from everyway.language.transition_system import (
 )
 
 MAX_WEIGHT_RATIO = 1e6
-WORK_PER_STATE, WORK_PER_STEP, WORK_PER_EXPANSION = 2e-4, 4e-5, 3e-4
-"""The work of a state, of each step out of it, and of each state of its look-ahead, in units of about a second."""
 
 Chooser = Callable[[Sequence[Transition]], Transition]
 
@@ -55,14 +54,16 @@ class WeightedRuns:
 
     def all_steps(self, state: Any, max_work: float) -> list[Transition]:
         """Return all steps out of a state. Raises ``LookaheadLimitError`` if that takes about ``max_work``."""
-        with bounded_lookahead(self._system, max_work / WORK_PER_EXPANSION / LOOKAHEAD_EXPANSIONS_PER_STATE):
+        with bounded_lookahead(
+            self._system, max_work / prices.LOOKAHEAD_EXPANSION / LOOKAHEAD_EXPANSIONS_PER_STATE
+        ):
             return self._counted(self._system.steps, state)
 
     def _counted(self, steps_of: Callable[[Any], Iterable[Transition]], state: Any) -> list[Transition]:
         expansions = self._expansions
         steps = list(steps_of(state))
-        self.work += WORK_PER_STATE + WORK_PER_STEP * len(steps)
-        self.work += WORK_PER_EXPANSION * (self._expansions - expansions)
+        self.work += prices.RUN_STATE + prices.RUN_STEP * len(steps)
+        self.work += prices.LOOKAHEAD_EXPANSION * (self._expansions - expansions)
         return steps
 
     @property

@@ -6,6 +6,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 from everyway.explorer.engine import Explored, SearchEngine
 from everyway.explorer.portfolio.adapters import decision_diagrams, reduced, zones
 
@@ -32,9 +33,9 @@ def engine_for_method(check: Check, method: Method) -> MeteredEngine | None:
     """Return the engine for a method; None for the table engine, whose tables the caller keeps between its checks."""
     if check.timing is not None:
         engine = zones.COVERING if method is Method.REDUCED else zones.ZONES
-        return MeteredEngine(engine, zones.WORK_PER_TRANSITION)
+        return MeteredEngine(engine, prices.ZONE_TRANSITION)
     if method is Method.REDUCED:
-        return MeteredEngine(reduced.REDUCED_WITH_REPEAT_LIMIT, reduced.WORK_PER_OPERATION)
+        return MeteredEngine(reduced.REDUCED_WITH_REPEAT_LIMIT, prices.REDUCED_OPERATION)
     if method is Method.SYMBOLIC:
-        return MeteredEngine(decision_diagrams.DIAGRAMS, 1 / decision_diagrams.OPERATIONS_PER_WORK)
+        return MeteredEngine(decision_diagrams.DIAGRAMS, 1 / prices.DIAGRAM_OPERATIONS_PER_WORK)
     return None

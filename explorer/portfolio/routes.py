@@ -7,12 +7,12 @@ import math
 from attrs import frozen
 
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 from everyway.explorer.engine import Explored, SearchEngine
-from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
 from everyway.explorer.portfolio.adapters.decision_diagrams import DIAGRAMS
 from everyway.explorer.portfolio.adapters.reduced import REDUCED
 from everyway.explorer.portfolio.adapters.reference import REFERENCE
-from everyway.explorer.portfolio.adapters.tables import TABLES, WORK_PER_LEVEL, WORK_PER_TRANSITION
+from everyway.explorer.portfolio.adapters.tables import TABLES
 from everyway.explorer.portfolio.adapters.zones import COVERING, ZONES
 from everyway.language.network import Network
 from everyway.language.system import System
@@ -163,5 +163,9 @@ def explicit_engine(check: Check) -> SearchEngine[Explored]:
 
 def explicit_work(search: Explored) -> float:
     """Return roughly the work of such a search on the table engine."""
-    lookahead = WORK_PER_EXPANSION * search.statistics.lookahead_expansions
-    return WORK_PER_TRANSITION * search.operations + WORK_PER_LEVEL * search.statistics.depth + lookahead
+    lookahead = prices.LOOKAHEAD_EXPANSION * search.statistics.lookahead_expansions
+    return (
+        prices.TABLE_TRANSITION * search.operations
+        + prices.SEARCH_DEPTH * search.statistics.depth
+        + lookahead
+    )

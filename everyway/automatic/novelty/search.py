@@ -17,6 +17,7 @@ import numpy as np
 from attrs import frozen
 
 from everyway.automatic.link_work import LinkWork
+from everyway.explorer.control import prices
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.time_limit import ProgressCallback
 from everyway.explorer.engines.bounded_search import BoundedSearch, add_schedule_to_error
@@ -49,18 +50,6 @@ MIN_BATCH, MAX_BATCH, BATCH_DIVISOR = 32, 1024, 50
 """A batch has 1/50 of the states expanded so far, within these limits. A larger one is faster but less selective."""
 TIE_BREAKERS = 8
 """States of one rank are divided at random among this many queues."""
-
-# Work is an estimate of the CPU seconds with empty tables. It depends neither on the clock nor on what is cached.
-WORK_PER_BATCH = 1.5e-3
-WORK_PER_STATE = 2e-6
-WORK_PER_STEP = 6e-7
-WORK_PER_PAIR = 6e-9
-WORK_PER_MOVE = 4e-4
-"""For each distinct move, which stands for the calls of handlers."""
-WORK_PER_VALUE = 2e-4
-"""For each distinct value of a part, which stands for its facts and for the calls of observers."""
-WORK_PER_EVALUATION = 6e-5
-"""For each call of a predicate."""
 
 
 @frozen
@@ -184,7 +173,11 @@ class NoveltySearch(BoundedSearch):
     def work(self) -> float:
         """The work done so far."""
         evaluations = self.worker.property_tables.evaluations
-        return self._search_work + WORK_PER_EVALUATION * evaluations + self._link_work.up_to(self._seen.count)
+        return (
+            self._search_work
+            + prices.NOVELTY_EVALUATION * evaluations
+            + self._link_work.up_to(self._seen.count)
+        )
 
     @property
     def is_exhausted(self) -> bool:
@@ -247,8 +240,10 @@ class NoveltySearch(BoundedSearch):
         steps.at = batch.take(steps.at)
         is_allowed, first_uses = self._filter.allowed(steps, self.expanded), self._first_uses(steps.moves)
         self.expanded += len(batch)
-        self._search_work += WORK_PER_BATCH + WORK_PER_STATE * len(batch) + WORK_PER_STEP * len(steps)
-        self._search_work += WORK_PER_MOVE * len(first_uses)
+        self._search_work += (
+            prices.NOVELTY_BATCH + prices.NOVELTY_STATE * len(batch) + prices.NOVELTY_STEP * len(steps)
+        )
+        self._search_work += prices.NOVELTY_MOVE * len(first_uses)
         # A step to a known state may violate a property too. Each move is evaluated once for that.
         sample = self._evaluate_steps(steps.only(first_uses))
         self._queue_successors(steps, is_allowed)
@@ -283,9 +278,9 @@ class NoveltySearch(BoundedSearch):
         for weight, facts, counts in zip(
             RANK_WEIGHTS, self._facts.of(steps.rows), self._pair_counts, strict=True
         ):
-            self._search_work += WORK_PER_PAIR * int((np.count_nonzero(facts, 0) ** 2).sum() // 2)
+            self._search_work += prices.NOVELTY_PAIR * int((np.count_nonzero(facts, 0) ** 2).sum() // 2)
             keys += TIE_BREAKERS * weight * np.frexp(1 + kernel.count_pairs(facts, counts))[1]
-        self._search_work += WORK_PER_VALUE * (self._facts.value_count - values_before)
+        self._search_work += prices.NOVELTY_VALUE * (self._facts.value_count - values_before)
         self._queue.add(keys, np.arange(self._seen.count - len(steps), self._seen.count))
 
     def _evaluate_states(self, batch: Numbers) -> Sample | None:

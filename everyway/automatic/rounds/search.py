@@ -8,6 +8,7 @@ from itertools import islice
 from typing import cast
 
 from everyway.automatic.novelty.search import Sample
+from everyway.explorer.control import prices
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.time_limit import ProgressCallback
 from everyway.explorer.engines.bounded_search import BoundedSearch, add_schedule_to_error
@@ -26,11 +27,8 @@ from .scheduler import RoundScheduler
 from .shapes import ShapeArchive
 from .traps import TrapFinder
 
-WORK_PER_STEP, WORK_PER_EVALUATION, WORK_PER_PAIR = 1.3e-4, 2e-5, 1e-5
-"""The work of a step, of testing one promise after it, and of each pair of nodes in a round."""
 SAFETY_WORK_PER_SHAPE, TRAP_WORK_PER_SHAPE = 0.025, 0.06
 """Each shape that a search finds lets it do this much more work. So a simple model takes little."""
-WORK_PER_REPLAYED_STEP = 1e-3
 FRESH_RUN_RATE = 0.1
 """The probability that a run begins in an initial state."""
 FINAL_CRASH_RATE = 0.75
@@ -129,7 +127,7 @@ class RoundSearch(BoundedSearch):
         end = len(run.path) + EXTENSION_STEPS
         for _ in range(EXTENSION_STEPS):  # a round may have no step
             scheduler.play_round()
-            self._sampling_work += WORK_PER_PAIR * len(run.world) ** 2
+            self._sampling_work += prices.ROUNDS_PAIR * len(run.world) ** 2
             if len(run.path) <= MAX_SAVED_STEPS:
                 self._archive.add(run.path)
             if len(run.path) > end:
@@ -144,7 +142,7 @@ class RoundSearch(BoundedSearch):
     def _inspect(self, path: Sequence[Visit]) -> None:
         """Count the last step of a run, and end the run if it must not go on."""
         self.statistics.states += 1
-        self._sampling_work += WORK_PER_STEP + WORK_PER_EVALUATION * len(self._safety)
+        self._sampling_work += prices.ROUNDS_STEP + prices.ROUNDS_EVALUATION * len(self._safety)
         for prop in self._safety:
             if explain_violation(prop, path) is not None:
                 if self._occurs_with_every_copy(prop, path):
@@ -154,7 +152,7 @@ class RoundSearch(BoundedSearch):
             raise _EndOfRunError
 
     def _occurs_with_every_copy(self, prop: Property, path: Sequence[Visit]) -> bool:
-        self._sampling_work += WORK_PER_REPLAYED_STEP * len(path)
+        self._sampling_work += prices.ROUNDS_REPLAYED_STEP * len(path)
         verdict = Verdict(prop, Outcome.VIOLATED, tuple(path))
         return confirm(self._system, verdict) is verdict
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from functools import cache, partial
 from typing import Any, NamedTuple
 
+from everyway.explorer.control import prices
 from everyway.support.errors import ModelError
 
 from .adapter import Branch, ModelAdapter, Operation, Origin, PartsChangedError, Source, UnsupportedError
@@ -18,8 +19,6 @@ from .mdd import ANY, PROBE, Entry, Manager, Relation, StateSet
 
 MAX_VALUES = 200_000
 """A part with more values than this is probably unbounded, and a diagram cannot compress it anyway."""
-WORK_PER_LOOKUP, WORK_PER_EVENT = 300, 100
-"""What learning costs in Python, in the units of ``Manager.work``."""
 
 
 class Assignment(NamedTuple):
@@ -138,7 +137,7 @@ class Events:
         probe = self._probes[number]
         part = self.model.part_of(probe.lookup)
         self._require_bounded(part, value)
-        self.manager.charge(WORK_PER_LOOKUP)
+        self.manager.charge(prices.DIAGRAM_OPERATIONS_PER_LOOKUP)
         try:
             self._look_up(probe, part, value)
         except ModelError:
@@ -193,7 +192,7 @@ class Events:
             its_effects = effects | cases
             event = DiagramEvent(source, branch, {**guards, **cases}, its_effects, self.chain(its_effects))
             self.by_origin[source.origin].append(event)
-            self.manager.charge(WORK_PER_EVENT)
+            self.manager.charge(prices.DIAGRAM_OPERATIONS_PER_EVENT)
             if source.origin in (Origin.ORDINARY, Origin.ENVIRONMENT):
                 self.manager.learn_event(event.relation)
 
@@ -227,7 +226,7 @@ class Events:
         if (key := (id(event), value)) not in self._leaving_due:
             effects = {**event.effects, due: self._constant(due, value)}
             self._leaving_due[key] = event._replace(effects=effects, relation=self.chain(effects))
-            self.manager.charge(WORK_PER_EVENT)
+            self.manager.charge(prices.DIAGRAM_OPERATIONS_PER_EVENT)
         return self._leaving_due[key]
 
     def relation(self, events: Iterable[DiagramEvent]) -> Relation:

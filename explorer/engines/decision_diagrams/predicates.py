@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from everyway.explorer.control import prices
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.reads import Read
 from everyway.support.errors import ModelError
@@ -25,8 +26,6 @@ from .space import StateSpace
 
 MIN_SPLIT_VIEWS, MAX_BATCH_VIEWS = 48, 1 << 13
 """Fewer views than the first number are always evaluated one by one. More than the second are always split first."""
-WORK_PER_EVALUATION = 100
-"""What one evaluation of a predicate costs, in the units of ``Manager.work``."""
 _IRRELEVANT, _SATISFIED, _FOUND, _RAISED = range(4)
 _GOALS = (PropertyKind.POSSIBLE, PropertyKind.RECOVERABLE, PropertyKind.ATOM)
 
@@ -172,7 +171,7 @@ class _Evaluator:
                 results.append(recorder.ask(self._result, worlds, action))
                 if len(results) > MIN_SPLIT_VIEWS and len(recorder.reads) > len(self._reads):
                     break
-        self._manager.charge(WORK_PER_EVALUATION * len(results))
+        self._manager.charge(prices.DIAGRAM_OPERATIONS_PER_EVALUATION * len(results))
         self._recorder.reads.update(recorder.reads)
         if len(self._recorder.reads) > len(self._reads):
             raise _NewReadError

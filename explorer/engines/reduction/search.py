@@ -9,6 +9,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
+from everyway.explorer.control import prices
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.statistics import judge_unreached
 from everyway.explorer.control.stop_reason import StopReason
@@ -41,12 +42,6 @@ MAX_C_INT = 2**31 - 1
 BYTES_PER_MIB = 1 << 20
 ENTRIES_PER_POLL = 256
 """The check of symmetry tests the limits after this many table entries."""
-KERNEL_OPERATIONS_PER_WORK = 15
-WORK_PER_MOVE, WORK_PER_QUERY, WORK_PER_VALUE = 80, 40, 80
-WORK_PER_CASE, WORK_PER_EVALUATION = 8, 80
-"""One unit of work takes about a microsecond. These are the costs of what Python does."""
-WORK_PER_ELEMENT, FREE_ELEMENTS = 2, 64
-"""A query about a node with a long log costs this much more for each element beyond the free ones."""
 
 T = TypeVar("T")
 
@@ -124,16 +119,22 @@ class ReducedSearch(BoundedSearch):
             return 0
         queries = len(tables.known_moves) + tables.speculative_calls + len(tables.events.observed)
         values = len(tables.locals.values) + len(tables.envelopes.values) + len(tables.events.memories.values)
-        in_tables = WORK_PER_MOVE * len(tables.all_moves) + WORK_PER_QUERY * queries + WORK_PER_VALUE * values
+        in_tables = (
+            prices.REDUCED_OPERATIONS_PER_MOVE * len(tables.all_moves)
+            + prices.REDUCED_OPERATIONS_PER_QUERY * queries
+            + prices.REDUCED_OPERATIONS_PER_VALUE * values
+        )
         return in_tables + self._element_work + self._discarded_work + self._kernel_work
 
     @property
     def _kernel_work(self) -> int:
         operations = 0 if self._kernel is None else int(self._kernel.exchange.work)
         judging = sum(
-            WORK_PER_CASE * judge.cases + WORK_PER_EVALUATION * judge.evaluations for judge in self._judges
+            prices.REDUCED_OPERATIONS_PER_CASE * judge.cases
+            + prices.REDUCED_OPERATIONS_PER_EVALUATION * judge.evaluations
+            for judge in self._judges
         )
-        return operations // KERNEL_OPERATIONS_PER_WORK + judging
+        return operations // prices.REDUCED_KERNEL_STEPS_PER_OPERATION + judging
 
     # The search.
 
@@ -328,7 +329,8 @@ class ReducedSearch(BoundedSearch):
         queries = len(self._tables.known_moves)
         if queries > self._counted_queries:
             elements = longest_part(self._tables.locals.values[-1].state)
-            work_per_query = WORK_PER_ELEMENT * max(0, elements - FREE_ELEMENTS)
+            counted_elements = max(0, elements - prices.FREE_REDUCED_ELEMENTS)
+            work_per_query = prices.REDUCED_OPERATIONS_PER_ELEMENT * counted_elements
             self._element_work += work_per_query * (queries - self._counted_queries)
             self._counted_queries = queries
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.machinery.property import Property
@@ -21,7 +22,6 @@ from .tables import TABLES
 if TYPE_CHECKING:
     from everyway.explorer.engines.decision_diagrams.search import DiagramSearch
 
-OPERATIONS_PER_WORK = 3_000_000
 INSPECTED_STATES = 20_000
 """The size of the table search that looks for a pile-up of undeliverable messages."""
 
@@ -52,11 +52,11 @@ class DiagramEngine(SearchEngine["DiagramSearch"]):
             limits=check.limits,
             on_progress=allowance.on_progress,
             stop_when_decided=check.stop_when_decided,
-            max_work=allowance.max_work * OPERATIONS_PER_WORK,
+            max_work=allowance.max_work * prices.DIAGRAM_OPERATIONS_PER_WORK,
         )
         search.end_when_all_violated(
             allowance,
-            lambda search: search.operations / OPERATIONS_PER_WORK,
+            lambda search: search.operations / prices.DIAGRAM_OPERATIONS_PER_WORK,
             partial(refutes_quickly, check.system),
         )
         try:

@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property
@@ -15,7 +16,6 @@ from .reference import refutes_quickly
 if TYPE_CHECKING:
     from everyway.explorer.engines.reduction.search import ReducedSearch
 
-WORK_PER_OPERATION = 1e-6
 MIN_OPERATIONS, OPERATIONS_PER_ALLOWED_STATE = 2_000_000, 5
 """The search gives up after this many operations, plus this many for each state of the limit on states."""
 
@@ -44,7 +44,7 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
         """Search with the reductions. An error of the model only ends the search, as it may be unreachable."""
         from everyway.explorer.engines.reduction.search import ReducedSearch
 
-        operations = allowance.max_work / WORK_PER_OPERATION
+        operations = allowance.max_work / prices.REDUCED_OPERATION
         if (max_states := check.limits.max_states) is not None:
             operations = min(operations, MIN_OPERATIONS + OPERATIONS_PER_ALLOWED_STATE * max_states)
         earlier_rules = set(check.system.applied_rules)
@@ -60,7 +60,7 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
         )
         search.end_when_all_violated(
             allowance,
-            lambda search: WORK_PER_OPERATION * search.operations,
+            lambda search: prices.REDUCED_OPERATION * search.operations,
             partial(refutes_quickly, check.system),
         )
         search.run(allowance.spent_seconds)

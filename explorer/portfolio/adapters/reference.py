@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.engines.reference.exploration import Exploration
@@ -14,7 +15,6 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
-WORK_PER_TRANSITION, WORK_PER_PROTOCOL_TRANSITION, WORK_PER_LEVEL = 8e-6, 4e-5, 7e-4
 QUICK_STATES = 2_000
 
 
@@ -52,8 +52,11 @@ def refutes_quickly(system: TransitionSystem, promises: Sequence[Property], seco
 def _work_of(search: Exploration) -> float:
     """Estimate the work so far. Each level of a deep protocol has new values, for which its handlers must run."""
     if not isinstance(search.system, System):
-        return WORK_PER_TRANSITION * search.operations
-    return WORK_PER_PROTOCOL_TRANSITION * search.operations + WORK_PER_LEVEL * search.statistics.depth
+        return prices.REFERENCE_TRANSITION * search.operations
+    return (
+        prices.REFERENCE_PROTOCOL_TRANSITION * search.operations
+        + prices.SEARCH_DEPTH * search.statistics.depth
+    )
 
 
 REFERENCE = ReferenceEngine()

@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any
 from attrs import frozen
 
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 from everyway.explorer.control.building import BuildLimitError, build_within
 from everyway.explorer.engine import Allowance, SearchEngine
-from everyway.explorer.growth.parts import FREE_ELEMENTS, extra_work_per_call
+from everyway.explorer.growth.parts import extra_work_per_call
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.system import System
 
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
     from everyway.explorer.engines.tables.checkpoints.checkpoint import Checkpoints
     from everyway.explorer.engines.tables.search import TableSearch
 
-WORK_PER_TRANSITION, WORK_PER_LEVEL, WORK_PER_CALL = 2.5e-7, 7e-4, 6e-5
 MAX_WORK_PER_STATE = 1.6e-4
 """Caps the estimate, so that a failing check of up to 25,000 states is completed however deep it is."""
 
@@ -150,7 +150,7 @@ class _WorkEstimate:
     """Estimates the work of a search so far. Table entries and evaluations are calls of the model's code."""
 
     def __init__(self) -> None:
-        self._measured_depth, self._extra_work_per_call = FREE_ELEMENTS, 0.0
+        self._measured_depth, self._extra_work_per_call = prices.FREE_CALL_ELEMENTS, 0.0
 
     def __call__(self, search: TableSearch) -> float:
         statistics = search.statistics
@@ -158,9 +158,9 @@ class _WorkEstimate:
         # These are faster than calls. But a link that fills up is the usual sign of growth, which must be noted early.
         calls += search.model.kernel_values
         work = (
-            WORK_PER_TRANSITION * search.operations
-            + WORK_PER_LEVEL * statistics.depth
-            + WORK_PER_CALL * calls
+            prices.TABLE_TRANSITION * search.operations
+            + prices.SEARCH_DEPTH * statistics.depth
+            + prices.TABLE_CALL * calls
         )
         work = min(work, MAX_WORK_PER_STATE * statistics.states)
         # Decoding a state is slow, and the states of one depth are of similar size.

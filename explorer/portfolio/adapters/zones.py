@@ -5,13 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.machinery.property import Property
 
 if TYPE_CHECKING:
     from everyway.explorer.engines.timed.search import TimedSearch
-
-WORK_PER_TRANSITION = 1.2e-4
 
 
 class ZoneEngine(SearchEngine["TimedSearch"]):
@@ -63,9 +62,9 @@ def _run(kind: type[TimedSearch], check: Check, allowance: Allowance, *, simulat
         on_progress=allowance.on_progress,
         stop_when_decided=check.stop_when_decided,
         simulates=simulates,
-        max_transitions=allowance.max_work / WORK_PER_TRANSITION,
+        max_transitions=allowance.max_work / prices.ZONE_TRANSITION,
     )
-    search.end_when_all_violated(allowance, lambda search: WORK_PER_TRANSITION * search.operations)
+    search.end_when_all_violated(allowance, lambda search: prices.ZONE_TRANSITION * search.operations)
     return search.run(allowance.spent_seconds, allowance.max_states_with_violation)
 
 

@@ -8,8 +8,8 @@ from typing import Any, NoReturn
 
 import numpy as np
 
+from everyway.explorer.control import prices
 from everyway.explorer.control.memory import MemoryBudget
-from everyway.explorer.growth.weighted_runs import WORK_PER_STATE, WORK_PER_STEP
 from everyway.explorer.liveness.reachability import Mask, Numbers
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import is_fault
@@ -142,7 +142,7 @@ class ReferenceRegion(Region):
                 steps = list(self.system.steps(state))
             except Exception as error:  # nothing wraps the errors of a plain system
                 raise ModelError(f"steps({state}) raised {error!r}.") from error
-            self.spend(WORK_PER_STATE + WORK_PER_STEP * len(steps))
+            self.spend(prices.RUN_STATE + prices.RUN_STEP * len(steps))
             for action, after in steps:
                 if after != state and not is_fault(action):
                     rows.append((source, self.add([after])[0], len(self.actions)))

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 import numpy as np
 
+from everyway.explorer.control import prices
 from everyway.explorer.control.time_limit import TimeLimit
 from everyway.explorer.engines.tables.arrays import NONE, RowSet, slices
 from everyway.explorer.engines.tables.expansion import Expander
@@ -18,7 +19,6 @@ from everyway.explorer.engines.tables.properties import FOUND, PropertyTables
 from everyway.explorer.engines.tables.waiting_timers import timer_steps
 from everyway.explorer.engines.tables.worker import Worker
 from everyway.explorer.growth.parts import extra_work_per_call
-from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
 from everyway.explorer.liveness.wait_graph import TimerSteps
 from everyway.invariants.machinery.property import Property
 from everyway.language.semantics.bound import Bound
@@ -31,8 +31,6 @@ from .region import OutOfWorkError, Region
 T = TypeVar("T")
 BLOCK_SIZE = 1 << 10
 """Number of states that are expanded at once. The limit on work applies between blocks."""
-WORK_PER_BLOCK, WORK_PER_ROW, WORK_PER_CALL = 5e-4, 1e-6, 7e-5
-"""A call is a new table entry, an evaluation of a predicate, or the conversion of a state."""
 BYTES_PER_STATE = 600
 """About the size of a decoded state, which shares its parts with others."""
 
@@ -47,7 +45,7 @@ class TableRegion(Region):
         self._atoms = worker.property_tables
         self._rows = self._model.row_set()
         self._counted_calls = 0
-        self._work_per_call = WORK_PER_CALL
+        self._work_per_call = prices.REGION_CALL
         self.actions = self._model.actions
         self._use_boundary()
 
@@ -78,8 +76,8 @@ class TableRegion(Region):
         self._counted_calls += calls
         expansions = self._expander.lookahead_expansions - self._counted_expansions
         self._counted_expansions += expansions
-        self.spend(WORK_PER_EXPANSION * expansions)
-        self.spend(WORK_PER_BLOCK + WORK_PER_ROW * len(rows) + self._work_per_call * calls)
+        self.spend(prices.LOOKAHEAD_EXPANSION * expansions)
+        self.spend(prices.REGION_BLOCK + prices.REGION_ROW * len(rows) + self._work_per_call * calls)
         return np.ones(len(rows), np.bool_) if self._test_boundary is None else self._test_boundary(rows)
 
     def _retry_with_wider_rows(self, work: Callable[[], T]) -> T:
@@ -97,7 +95,7 @@ class TableRegion(Region):
     def _by_block(self, expand: Callable[[Numbers], T], numbers: Numbers) -> list[T]:
         results = []
         for some in slices(len(numbers), BLOCK_SIZE):
-            self._work_per_call = WORK_PER_CALL + extra_work_per_call(*self.states(numbers[some][-1:]))
+            self._work_per_call = prices.REGION_CALL + extra_work_per_call(*self.states(numbers[some][-1:]))
             results.append(self._retry_with_wider_rows(partial(expand, numbers[some])))
         return results
 
@@ -107,13 +105,13 @@ class TableRegion(Region):
             self._model.sync()
             return self._rows.add(self._model.layout.packed(values))[0]
 
-        self.spend_ahead(WORK_PER_CALL * len(states))
+        self.spend_ahead(prices.REGION_CALL * len(states))
         return self._retry_with_wider_rows(encode)
 
     def states(self, numbers: Numbers) -> list[Any]:  # noqa: D102
         if not len(numbers):
             return []
-        self.spend_ahead(WORK_PER_CALL * len(numbers))
+        self.spend_ahead(prices.REGION_CALL * len(numbers))
         self.claim(BYTES_PER_STATE * len(numbers))
         return [self._tables.decode(parts) for parts in self._tables.worlds_of(self._rows.rows[numbers])]
 
@@ -129,7 +127,7 @@ class TableRegion(Region):
         def expand(block: Numbers) -> Numbers:
             steps = self._expander.steps(self._rows.rows[block])
             steps = steps.only(steps.changed & ~self._model.moves.items["is_fault"][steps.moves])
-            self.spend(WORK_PER_ROW * len(steps))
+            self.spend(prices.REGION_ROW * len(steps))
             self._rows.make_room(len(steps), self._memory)
             return np.column_stack([block[steps.at], self._rows.add(steps.rows)[0], steps.moves])
 

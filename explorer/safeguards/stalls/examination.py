@@ -24,14 +24,14 @@ from typing import Any, cast
 
 from attrs import evolve
 
+from everyway.explorer.control import prices
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.engine import Explored
-from everyway.explorer.growth.weighted_runs import WORK_PER_STATE
 from everyway.explorer.liveness.boundary import NOT_FOLLOWED
 from everyway.explorer.liveness.pending import Obligation, PendingStates, StoredGraph, StuckStates
 from everyway.explorer.safeguards.regions.doubling import Doubling, narrowed_bound
 from everyway.explorer.safeguards.regions.region import OutOfWorkError, ReferenceRegion, Region
-from everyway.explorer.safeguards.regions.tables import BYTES_PER_STATE, WORK_PER_CALL, TableRegion
+from everyway.explorer.safeguards.regions.tables import BYTES_PER_STATE, TableRegion
 from everyway.explorer.verdict import (
     HEAL_SCOPE,
     NARROWED_SCOPE,
@@ -268,7 +268,7 @@ class _Examination:
         for number in numbers:
             if number not in self._paths:
                 self._paths[number] = self._pending.run_to(number, self._system)
-                self._semantics.spend(WORK_PER_STATE * len(self._paths[number] or ()))
+                self._semantics.spend(prices.RUN_STATE * len(self._paths[number] or ()))
             if (path := self._paths[number]) is not None:
                 yield path
 
@@ -324,7 +324,7 @@ class _Examination:
         prop = self._verdict.property
         exits = pending.outside()
         try:
-            region.spend_ahead(WORK_PER_CALL * len(exits))
+            region.spend_ahead(prices.REGION_CALL * len(exits))
             region.claim(BYTES_PER_STATE * len(exits))
             states = [self._graph.world(number) for number in exits]
             found = waits.follow(states) if max_work is None else waits.follow_briefly(states, max_work)

@@ -14,8 +14,8 @@ from typing import NamedTuple, cast
 
 from attrs import evolve
 
+from everyway.explorer.control import prices
 from everyway.explorer.engine import Explored, TimerRun
-from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
 from everyway.explorer.verdict import Outcome, Path, Stall, Unconfirmed, Verdict, Waits, as_path
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
@@ -74,7 +74,7 @@ def find_waiting_timers(
             return None
         known = system.numbered_cycles or system.new_numbered_cycles(GrowingFields())
         rule = known.widened(worlds)
-        work = WORK_PER_EXPANSION * rule.expansions
+        work = prices.LOOKAHEAD_EXPANSION * rule.expansions
         followed.region.work += work
         followed.region.max_work += (
             work  # if the rule is of no use, the waits are followed as far as without it

@@ -14,7 +14,7 @@ from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple, cast
 
-from everyway.explorer.growth.weighted_runs import WORK_PER_STATE
+from everyway.explorer.control import prices
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
 from everyway.explorer.verdict import Path, Visit
 from everyway.language.message import Envelope
@@ -26,7 +26,7 @@ from everyway.language.world import World
 from everyway.support.errors import ModelError
 
 from .loops import LoopSearch, RepeatedLoop
-from .waiting_runs import WORK_PER_ELEMENT, EnabledStep, WaitingRun, WaitSemantics, is_heal, visits_of
+from .waiting_runs import EnabledStep, WaitingRun, WaitSemantics, is_heal, visits_of
 
 HELD_STEPS = (32, 64, 128, 256, 512, 1_024, 2_048)
 """The partition heals after each of these numbers of steps. The first needs no trial run."""
@@ -169,7 +169,7 @@ class LongPartitions:
             for envelope in mailbox.deliverable():
                 if not (world.is_up(envelope.to) and world.can_reach(envelope.sender, envelope.to)):
                     continue
-                self._semantics.spend(WORK_PER_STATE + WORK_PER_ELEMENT * mailbox.count)
+                self._semantics.spend(prices.RUN_STATE + prices.WAIT_ELEMENT * mailbox.count)
                 for outcome in query(world, system.behaviour.on_delivery, world[envelope.to], envelope):
                     for action, after in system.taken(world, outcome):
                         if after != world and not action.is_fault:

@@ -14,6 +14,7 @@ from itertools import cycle, islice
 from random import Random
 from typing import Any, NamedTuple
 
+from everyway.explorer.control import prices
 from everyway.explorer.verdict import Path
 from everyway.language.action import is_fault, is_repair
 from everyway.language.semantics.livelocks import LookaheadLimitError
@@ -51,7 +52,6 @@ MAX_SUCCESSIVE_LOOPS, NEXT_LOOP_WORK = 3, 0.1
 """A run goes on after a loop that ends, through at most this many loops, and with this work to find each."""
 LOOKAHEAD_WORK = 0.5
 """The limit for finding all late timeouts of one state."""
-WORK_PER_COMPARISON = 2e-6
 
 Loop = Sequence[EnabledStep]
 
@@ -232,7 +232,7 @@ class LoopSearch:
             if len(steps) - first <= delay:
                 continue
             labels = tuple(step.label for step in steps[first:])
-            self._semantics.spend(WORK_PER_COMPARISON * len(labels))
+            self._semantics.spend(prices.LOOP_COMPARISON * len(labels))
             if labels not in tried:
                 tried.add(labels)
                 return steps[first:]

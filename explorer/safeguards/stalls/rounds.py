@@ -18,12 +18,11 @@ from typing import NamedTuple
 
 import numpy as np
 
+from everyway.explorer.control import prices
 from everyway.explorer.liveness.graph import StateGraph
 from everyway.explorer.liveness.reachability import Mask
 from everyway.language.fairness import Strength
 from everyway.support.components import components_of
-
-WORK_PER_STEP = 1.5e-6
 
 
 class Wait(NamedTuple):
@@ -108,7 +107,7 @@ class Rounds:
         while queue:
             _, state = heapq.heappop(queue)
             queued.remove(state)
-            spend(WORK_PER_STEP * (1 + len(self._arrivals[state])) * (1 + len(waits[state])))
+            spend(prices.WAIT_ROUND_STEP * (1 + len(self._arrivals[state])) * (1 + len(waits[state])))
             for step, source, taken in self._arrivals[state]:
                 strong = self._strong if component[source] == component[state] else self._recurring
                 stays_due = (enabled[source] | strong | self._true_escapes[source]) & ~taken

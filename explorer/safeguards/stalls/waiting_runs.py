@@ -6,6 +6,7 @@ from collections.abc import Hashable, Iterable, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
+from everyway.explorer.control import prices
 from everyway.explorer.growth.parts import longest_part
 from everyway.explorer.growth.weighted_runs import WeightedRuns
 from everyway.explorer.liveness.pending import Obligation
@@ -24,9 +25,6 @@ from everyway.language.transition_system import TransitionSystem, has_parts, wit
 from everyway.support.errors import ModelError
 
 CACHED_STATES = 512
-WORK_PER_VISIT = 3e-5
-WORK_PER_ELEMENT = 1.5e-6
-"""The further work of a step for each element of the longest mailbox or log."""
 STATES_PER_MEASUREMENT = 16
 """That length is measured in one of this many states."""
 
@@ -106,7 +104,7 @@ class WaitSemantics:
 
     def steps(self, state: Any, *, looks_ahead: bool = False) -> list[EnabledStep]:
         """Return the steps out of a state. Late timeouts in cycles need ``looks_ahead``, and may still be missing."""
-        self.spend(WORK_PER_VISIT)
+        self.spend(prices.WAIT_VISIT)
         return self._cached_steps(state, looks_ahead)
 
     def all_steps(self, state: Any, max_work: float) -> list[EnabledStep]:
@@ -123,7 +121,7 @@ class WaitSemantics:
         if self.expansions % STATES_PER_MEASUREMENT == 0:
             self._longest_part = longest_part(state)
         self.expansions += 1
-        self.spend(WORK_PER_ELEMENT * self._longest_part * len(steps))
+        self.spend(prices.WAIT_ELEMENT * self._longest_part * len(steps))
         return self._allowed(state, steps)
 
     def repairs(self, state: Any) -> list[EnabledStep]:

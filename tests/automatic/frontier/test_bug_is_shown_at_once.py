@@ -6,8 +6,9 @@ from attrs import frozen
 
 from everyway import Faults, Node, Protocol, always, choice, climb, durable, timeout
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.checks.work import PER_LEVEL, work_of
+from everyway.automatic.frontier.checks.work import work_of
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 
 
 @frozen
@@ -45,7 +46,7 @@ def test_repeated_passes_count_as_work_but_end_only_a_search_that_has_a_bug():
         for promises in ([NATURAL], [NATURAL, low])
     )
     assert (right.is_complete, wrong.is_complete, list(wrong.broken)) == (True, False, ["low"])
-    assert work_of(right.effort) > PER_LEVEL * sum(range(15))
+    assert work_of(right.effort) > prices.CHECK_DEPTH * sum(range(15))
 
 
 def test_a_bug_of_one_fault_is_announced_before_the_other_samples_end(monkeypatch):

@@ -11,6 +11,7 @@ from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.checks.shared_tables import SharedTableSearch
 from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
+from everyway.explorer.control import prices
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.engines.reduction.search import ReducedSearch
 from everyway.explorer.engines.tables.links.values import MAX_SHORT_LENGTH
@@ -65,7 +66,7 @@ def search_of(model, faults, max_states, width, known=None):
 @pytest.mark.parametrize("width", [7, 1_000])
 @pytest.mark.parametrize("model", [Orders(), OrdersInOrder(), TwoPhaseCommit()], ids=["bag", "fifo", "2pc"])
 def test_the_work_is_that_of_the_distinct_links_in_the_states(monkeypatch, model, width, free):
-    monkeypatch.setattr(link_work, "FREE_MESSAGES", free)
+    monkeypatch.setattr(prices, "FREE_LINK_MESSAGES", free)
     faults = Faults(duplicates=2)
     earlier = search_of(model, faults, 1_500, width=50)
     for known in (None, earlier.worker):
@@ -79,15 +80,13 @@ def test_the_work_is_that_of_the_distinct_links_in_the_states(monkeypatch, model
         for values in links.values():
             short = sum(link.count for link in values if link.count <= MAX_SHORT_LENGTH)
             long = sum(link.count for link in values) - short
-            expected += (
-                link_work.WORK_PER_MESSAGE * max(0, short - free) + link_work.WORK_PER_KERNEL_MESSAGE * long
-            )
+            expected += prices.LINK_MESSAGE * max(0, short - free) + prices.LINK_KERNEL_MESSAGE * long
         assert expected > 0 or free
         assert search.effort.extra_work == pytest.approx(expected)
 
 
 def test_a_long_value_costs_as_much_as_a_short_one_where_python_computes_its_steps(monkeypatch):
-    monkeypatch.setattr(link_work, "FREE_MESSAGES", 0)
+    monkeypatch.setattr(prices, "FREE_LINK_MESSAGES", 0)
     faults = Faults()
     search = search_of(Orders(), faults, 400, width=1_000)
     rows = search.store.read("rows", slice(0, search.store.count))
@@ -107,8 +106,8 @@ def test_a_limit_on_work_limits_the_links_in_the_tables(model):
 
 def test_a_novelty_search_counts_the_links_too():
     search = NoveltySearch(System(Orders()), Orders().promises()).advance(4.0)
-    counted = messages_in_tables(search.worker.tables) - link_work.FREE_MESSAGES
-    assert 0 < link_work.WORK_PER_KERNEL_MESSAGE * counted < search.work
+    counted = messages_in_tables(search.worker.tables) - prices.FREE_LINK_MESSAGES
+    assert 0 < prices.LINK_KERNEL_MESSAGE * counted < search.work
 
 
 def test_a_small_finite_model_has_no_work_for_links():

@@ -14,6 +14,7 @@ from attrs import evolve, frozen
 
 from everyway.automatic.link_work import LinkWork
 from everyway.explorer.check import Check
+from everyway.explorer.control import prices
 from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance, SearchEngine
@@ -24,9 +25,8 @@ from everyway.explorer.engines.tables.order import Beam
 from everyway.explorer.engines.tables.search import FIRST_SCOUTED_LEVEL, NARROW_LEVEL, TableSearch
 from everyway.explorer.engines.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
 from everyway.explorer.engines.tables.worker import Worker
-from everyway.explorer.growth.parts import FREE_ELEMENTS, Growth, extra_work_per_call, steadily_growing
+from everyway.explorer.growth.parts import Growth, extra_work_per_call, steadily_growing
 from everyway.explorer.growth.probe import GrowthProbe, KnownParts
-from everyway.explorer.growth.weighted_runs import WORK_PER_EXPANSION
 from everyway.explorer.verdict import Path, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System
@@ -34,7 +34,7 @@ from everyway.language.handler import Occasion
 from everyway.language.shared import Shared
 from everyway.language.transition_system import TransitionSystem
 
-from .work import PER_WAIT_TRANSITION, WORK_AFTER_BUG, Effort, work_of
+from .work import WORK_AFTER_BUG, Effort, work_of
 
 WORK_FACTOR_AFTER_VIOLATION = 2
 """A check with a work limit stops at this multiple of the work up to its first violation, so that this is reported."""
@@ -99,7 +99,7 @@ class SharedTableSearch(TableSearch):
         if self.max_work == math.inf:  # narrow levels are then expanded together
             levels = min(levels, FIRST_SCOUTED_LEVEL + self.store.count // NARROW_LEVEL)
         waiting_work = self._work_per_wait * self.statistics.transitions
-        waiting_work += WORK_PER_EXPANSION * self.worker.expander.lookahead_expansions
+        waiting_work += prices.LOOKAHEAD_EXPANSION * self.worker.expander.lookahead_expansions
         return Effort(
             self.store.count + self.discarded.states,
             self.tally.transitions + self.discarded.transitions,
@@ -116,7 +116,7 @@ class SharedTableSearch(TableSearch):
     def _work_per_wait(self) -> float:
         system = self.system
         is_bounded = isinstance(system, System) and system.bound and system.has_late_timeouts
-        return PER_WAIT_TRANSITION if is_bounded and system.has_handlers(Occasion.TIMEOUT) else 0.0
+        return prices.CHECK_WAIT_TRANSITION if is_bounded and system.has_handlers(Occasion.TIMEOUT) else 0.0
 
     def _must_stop(self, frontier: int = 0) -> bool:
         is_limited = self.max_work < math.inf and not self.stopped_by and self.order.passed < self.store.count
@@ -137,7 +137,7 @@ class SharedTableSearch(TableSearch):
         """Add the work that the latest calls of the model take for the size of the newest state."""
         effort = self.effort
         calls, self._counted_calls = self._counted_calls, effort.moves + effort.evaluations
-        if self.order.depth > FREE_ELEMENTS // 2 and self._counted_calls > calls:
+        if self.order.depth > prices.FREE_CALL_ELEMENTS // 2 and self._counted_calls > calls:
             newest = self.world(self.store.count - 1)
             self.extra_work += extra_work_per_call(newest) * (self._counted_calls - calls)
 

@@ -1,8 +1,7 @@
 """The work budget of the automatic search, which makes its verdict independent of the machine's speed and load.
 
-Work is computed from the counts of each check, never from a clock or from the contents of a worker's cache. One unit is
-about one second of CPU time on a current core. The coefficients follow a least-squares fit to checks of models from the
-library and from outside it; the CPU time of most is within a factor of 2 of their work.
+Work is computed from the counts of each check, never from a clock or from the contents of a worker's cache.
+``explorer/control/prices.py`` has the prices.
 """
 
 from __future__ import annotations
@@ -12,30 +11,13 @@ from collections.abc import Hashable
 
 from attrs import define, evolve, field, frozen
 
+from everyway.explorer.control import prices
+
 DEFAULT_WORK = 100.0
 """The budget of ``everyway check`` without ``--within``. Only the plan of a large model needs all of it."""
 WORK_AFTER_BUG = 0.5
 """The work that is still spent after the first bug, on shorter counterexamples and on the other promises."""
 
-PER_MODEL = 0.02
-"""Building the system for one combination of parameters."""
-PER_ENGINE_START = 0.015
-"""Setting up and auditing a search that counts its own work."""
-PER_LEVEL = 2.2e-3
-PER_STATE = 4e-7
-PER_TRANSITION = 1.8e-7
-PER_LIVENESS_TRANSITION = 3e-7
-PER_MOVE = 2.5e-5
-PER_NEW_MOVE = 2.4e-4
-"""A move that is not in the tables yet needs a call of the model's handler."""
-PER_SYMMETRIC_MOVE = 8e-4
-"""With symmetry reduction every move is new, and its call is repeated with permuted names."""
-PER_EVALUATION = 6e-5
-PER_WAIT_TRANSITION = 5e-7
-"""Within a bound, the whole graph is analysed for the late timers that it keeps waiting."""
-PER_PURITY_CASE = 1.5e-4
-REDUCTION_FACTOR = 2.5
-"""Factor on the work for states and transitions in a check that must also find and validate dead messages."""
 
 MAX_SECONDS = 600.0
 """Safety limit on the wall-clock time of a search with the default budget. It grows with a larger budget."""
@@ -75,16 +57,16 @@ class Effort:
 
 def work_of(effort: Effort, known_moves: int = 0) -> float:
     """Return the work of a search, given how many moves an earlier one with the same parameters has taken."""
-    per_transition = PER_TRANSITION + PER_LIVENESS_TRANSITION * effort.liveness_properties
-    search = PER_STATE * effort.states + per_transition * effort.transitions
-    calls = PER_NEW_MOVE * max(0, effort.moves - known_moves)
+    per_transition = prices.CHECK_TRANSITION + prices.CHECK_LIVENESS_TRANSITION * effort.liveness_properties
+    search = prices.CHECK_STATE * effort.states + per_transition * effort.transitions
+    calls = prices.CHECK_NEW_MOVE * max(0, effort.moves - known_moves)
     return (
-        PER_LEVEL * effort.levels
-        + (REDUCTION_FACTOR if effort.is_reduced else 1) * search
-        + (PER_ENGINE_START + effort.engine_work if effort.engine_work else 0)
-        + PER_MOVE * effort.moves
-        + (PER_SYMMETRIC_MOVE * effort.moves if effort.is_symmetric else calls)
-        + PER_EVALUATION * effort.evaluations
+        prices.CHECK_DEPTH * effort.levels
+        + (prices.CHECK_REDUCTION_FACTOR if effort.is_reduced else 1) * search
+        + (prices.CHECK_ENGINE_START + effort.engine_work if effort.engine_work else 0)
+        + prices.CHECK_MOVE * effort.moves
+        + (prices.CHECK_SYMMETRIC_MOVE * effort.moves if effort.is_symmetric else calls)
+        + prices.CHECK_EVALUATION * effort.evaluations
         + effort.extra_work
     )
 
@@ -115,8 +97,9 @@ class WorkBudget:
 
     def charge(self, effort: Effort, parameters: Hashable) -> float:
         """Add the work of a check with some parameters, and return it."""
-        work = PER_MODEL * (parameters not in self._moves) + work_of(effort, self.known_moves(parameters))
-        work += PER_PURITY_CASE * effort.purity_cases
+        building = 0.0 if parameters in self._moves else prices.CHECK_MODEL
+        work = building + work_of(effort, self.known_moves(parameters))
+        work += prices.CHECK_PURITY_CASE * effort.purity_cases
         self._moves[parameters] = max(effort.moves * (not effort.is_symmetric), self.known_moves(parameters))
         self.used += work
         return work

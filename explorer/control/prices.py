@@ -1,0 +1,120 @@
+"""The prices of work: what each counted event adds to the work of a search.
+
+Budgets are counted in work and not in time, so that a verdict does not depend on the speed or the load of a machine.
+One unit is about a second of CPU time on a current core. Only counts are priced, never the contents of a cache.
+
+The prices of the automatic search's checks follow a least-squares fit of CPU time to the counts, over models from the
+library and from outside it. The CPU time of most checks is within a factor of 2 of their work. The other prices are
+estimates of the CPU time of one event. ``benchmarks/stages.py`` tests all of them together: it prints the CPU seconds
+of a unit for each model. One above three times the median shows an event that is not counted, or is too cheap.
+
+A changed price changes where searches stop. So also run ``climbing.py`` and ``deep_bugs.py``: no bug may be lost.
+"""
+
+# A check of the automatic search on the shared tables.
+
+CHECK_MODEL = 0.02
+"""Building the system for one combination of parameters."""
+CHECK_ENGINE_START = 0.015
+"""Setting up and auditing a search that counts its own work."""
+CHECK_DEPTH = 2.2e-3
+"""Each depth of a breadth-first search."""
+CHECK_STATE = 4e-7
+CHECK_TRANSITION = 1.8e-7
+CHECK_LIVENESS_TRANSITION = 3e-7
+CHECK_WAIT_TRANSITION = 5e-7
+"""Within a bound, the whole graph is analysed for the late timers that it keeps waiting."""
+CHECK_REDUCTION_FACTOR = 2.5
+"""Factor on the work for states and transitions in a check that must also find and validate dead messages."""
+CHECK_MOVE = 2.5e-5
+CHECK_NEW_MOVE = 2.4e-4
+"""A move that is not in the tables yet needs a call of the model's handler."""
+CHECK_SYMMETRIC_MOVE = 8e-4
+"""With symmetry reduction every move is new, and its call is repeated with permuted names."""
+CHECK_EVALUATION = 6e-5
+CHECK_PURITY_CASE = 1.5e-4
+
+# Large values.
+
+CALL_ELEMENT = 1.2e-5
+"""A call of the model costs this much more for each element of its longest collection, beyond the free ones."""
+FREE_CALL_ELEMENTS = 12
+LINK_MESSAGE = 1.5e-5
+"""Each message in each distinct value of a link that has table entries."""
+FREE_LINK_MESSAGES = 100_000
+"""So many of those messages on one link are not counted. The price of a move allows for them."""
+LINK_KERNEL_MESSAGE = 3e-6
+"""The same for a long value in the kernel. It has no moves of its own, so none of its messages is free. The price
+allows for building the value in Python, as for a promise that reads it; the kernel alone is several times as fast. With
+a lower price, the plan raises the duplicates of a small draft to 12, and cannot repeat that check in a larger bound."""
+
+# A search that an engine runs alone.
+
+SEARCH_DEPTH = 7e-4
+"""Each depth of a breadth-first search."""
+TABLE_TRANSITION = 2.5e-7
+TABLE_CALL = 6e-5
+REFERENCE_TRANSITION = 8e-6
+REFERENCE_PROTOCOL_TRANSITION = 4e-5
+ZONE_TRANSITION = 1.2e-4
+
+# Decision diagrams count operations on nodes, and convert what Python does into them.
+
+DIAGRAM_OPERATIONS_PER_WORK = 3_000_000
+DIAGRAM_OPERATIONS_PER_LOOKUP = 300
+DIAGRAM_OPERATIONS_PER_EVENT = 100
+DIAGRAM_OPERATIONS_PER_EVALUATION = 100
+
+# The reduced search counts operations of about a microsecond.
+
+REDUCED_OPERATION = 1e-6
+REDUCED_KERNEL_STEPS_PER_OPERATION = 15
+REDUCED_OPERATIONS_PER_MOVE = 80
+REDUCED_OPERATIONS_PER_QUERY = 40
+REDUCED_OPERATIONS_PER_VALUE = 80
+REDUCED_OPERATIONS_PER_CASE = 8
+REDUCED_OPERATIONS_PER_EVALUATION = 80
+REDUCED_OPERATIONS_PER_ELEMENT = 2
+"""A query about a node with a long log costs this much more for each element beyond the free ones."""
+FREE_REDUCED_ELEMENTS = 64
+
+# Runs on the reference semantics: probes for growth, and waits.
+
+RUN_STATE = 2e-4
+RUN_STEP = 4e-5
+"""Each step out of a state."""
+LOOKAHEAD_EXPANSION = 3e-4
+"""Each state in the look-ahead of late timeouts."""
+WAIT_VISIT = 3e-5
+WAIT_ELEMENT = 1.5e-6
+"""A step costs this much more for each element of the longest mailbox or log."""
+WAIT_ROUND_STEP = 1.5e-6
+LOOP_COMPARISON = 2e-6
+
+# The states beyond a bound, searched on tables.
+
+REGION_BLOCK = 5e-4
+REGION_ROW = 1e-6
+REGION_CALL = 7e-5
+"""A new table entry, an evaluation of a predicate, or the conversion of a state."""
+
+# The novelty search.
+
+NOVELTY_BATCH = 1.5e-3
+NOVELTY_STATE = 2e-6
+NOVELTY_STEP = 6e-7
+NOVELTY_PAIR = 6e-9
+NOVELTY_MOVE = 4e-4
+"""Each distinct move, which stands for the calls of handlers."""
+NOVELTY_VALUE = 2e-4
+"""Each distinct value of a part, which stands for its facts and for the calls of observers."""
+NOVELTY_EVALUATION = 6e-5
+
+# Sampling by rounds.
+
+ROUNDS_STEP = 1.3e-4
+ROUNDS_EVALUATION = 2e-5
+"""Testing one promise after a step."""
+ROUNDS_PAIR = 1e-5
+"""Each pair of nodes in a round."""
+ROUNDS_REPLAYED_STEP = 1e-3
