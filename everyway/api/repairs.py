@@ -7,7 +7,7 @@ from typing import NamedTuple
 from attrs import evolve, frozen
 
 from everyway.explorer import Check, Limits, Outcome, Verdict
-from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine
 from everyway.explorer.resolvers.promises import extra_promises
 from everyway.invariants import atomic_commit
@@ -100,7 +100,7 @@ def _decide(report: Report, check: Check) -> list[Verdict]:
             limits = Limits(check.limits.max_depth, MAX_STATES, report.patience, check.limits.max_memory)
             verdicts = decide_further(check, limits).verdicts
         else:
-            verdicts = decide(check, _FinishedSearch(again), audit_level=AuditLevel.SMALL).verdicts
+            verdicts = decide(check, _FinishedSearch(again), audit_extent=AuditExtent.SMALL).verdicts
     except (EverywayError, MemoryError):  # the first answer must still be reported
         return []
     return [verdict for verdict in verdicts if verdict.outcome is not Outcome.UNKNOWN]

@@ -14,7 +14,7 @@ from everyway.explorer.check import Check
 from everyway.explorer.control.interrupts import propagating_interrupts
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.decide import AuditLevel, Decision, decide
+from everyway.explorer.decide import AuditExtent, Decision, decide
 from everyway.explorer.engine import Explored
 from everyway.explorer.mistakes.vacuity import UNMET_PREMISE, UNUSED_BUDGET, notices
 from everyway.explorer.portfolio import PORTFOLIO
@@ -64,7 +64,7 @@ def admit(
     seconds = None if max_seconds is None else TIME_SHARE * max_seconds
     limits = Limits(max_states=MAX_STATES, max_seconds=seconds)
     check = Check(system, [promise], timing, limits=limits, symmetry=False)
-    decision = _search(check, AuditLevel.FULL)
+    decision = _search(check, AuditExtent.FULL)
     findings = list(decision.audit.findings)
     if timing is None:  # what never happens under these bounds may happen under others
         ignored = [UNMET_PREMISE] if with_more_faults is None else [UNMET_PREMISE, UNUSED_BUDGET]
@@ -102,7 +102,7 @@ def _never_happened(check: Check, first: Decision[Explored], ignored: Sequence[s
     if isinstance(check.system, System) and check.system.faults != Faults():
         further.append(evolve(larger, system=check.system.replace(faults=Faults())))
     for searched in further:
-        decision = _search(searched, AuditLevel.NONE)
+        decision = _search(searched, AuditExtent.NONE)
         found = suspects_in(searched, decision)
         if decision.search.is_complete and searched.system is check.system:
             return found
@@ -118,7 +118,7 @@ def _unrefuted(check: Check, suspects: list[Finding]) -> list[Finding]:
         return []
     larger = evolve(check, properties=[], limits=evolve(check.limits, max_states=MAX_FURTHER_STATES))
     try:
-        found = findings_of(larger, _search(larger, AuditLevel.NONE))
+        found = findings_of(larger, _search(larger, AuditExtent.NONE))
     except ModelError:  # whether handlers raise under these faults is for the solver to say
         return suspects
     return [notice for notice in suspects if notice in found]
@@ -130,9 +130,9 @@ def _unmet_premise(check: Check, promise: Property) -> Iterator[Finding]:
     probe = evolve(promise, predicate=lambda *_: violating_answer)
     limits = evolve(check.limits, max_states=MAX_FURTHER_STATES)
     check = evolve(check, properties=[probe], limits=limits, stop_when_decided=True)
-    decision = _search(check, AuditLevel.NONE)
+    decision = _search(check, AuditExtent.NONE)
     if decision.verdicts[0].outcome is Outcome.UNKNOWN:  # many premises become true only late in a run
-        decision = _search(evolve(check, search="dfs"), AuditLevel.NONE)
+        decision = _search(evolve(check, search="dfs"), AuditExtent.NONE)
     if decision.verdicts[0].outcome is not Outcome.VIOLATED:
         states = counted(decision.search.statistics.states, "state")
         yield Finding(
@@ -142,8 +142,8 @@ def _unmet_premise(check: Check, promise: Property) -> Iterator[Finding]:
 
 
 @propagating_interrupts()
-def _search(check: Check, audit_level: AuditLevel) -> Decision[Explored]:
-    decision = decide(check, PORTFOLIO, audit_level=audit_level)
+def _search(check: Check, audit_extent: AuditExtent) -> Decision[Explored]:
+    decision = decide(check, PORTFOLIO, audit_extent=audit_extent)
     if decision.search.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
     return decision

@@ -49,7 +49,7 @@ class Doubts(Generic[Setting]):
     def add(self, verdict: Verdict, setting: Setting, copies: int, *, rises: float = math.inf) -> None:
         """Record a verdict, if it is undecided because of this bound on copies, or because a run has stalled.
 
-        ``rises`` is the level of the search's bound on growing parts. A pass at a lower level does not outweigh a
+        ``rises`` is the search's bound on growing parts. A pass under a lower bound does not outweigh a
         stall, because it may have pruned the state in which the stall begins.
         """
         if verdict.unconfirmed is not None and verdict.is_doubted:

@@ -19,7 +19,7 @@ from attrs import evolve
 from everyway.explorer.check import Check
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engine import Explored
 from everyway.explorer.mistakes.attribute_probes import probes_for
 from everyway.explorer.portfolio import PORTFOLIO
@@ -77,7 +77,7 @@ def _decide_probes(check: Check, readers: dict[Probe, dict[str, None]]) -> tuple
         return ()
     numbered = [evolve(probe.property, name=f"probe {number}") for number, probe in enumerate(probes)]
     further = evolve(check, properties=apply_constraints(numbered, check.system), stop_when_decided=True)
-    decision = decide(further, PORTFOLIO, audit_level=AuditLevel.NONE)
+    decision = decide(further, PORTFOLIO, audit_extent=AuditExtent.NONE)
     texts: dict[str, str] = {}  # one reason is enough for the same promises
     for probe, verdict in zip(probes, decision.verdicts, strict=True):
         names = enumerated([f"'{name}'" for name in readers[probe]])

@@ -9,8 +9,8 @@ Start with ``procedure.py``. Each module imports only those before it:
 - ``procedure.py``: their order.
 """
 
-from .audited_search import AuditLevel
+from .audited_search import AuditExtent
 from .decision import Decision
 from .procedure import decide
 
-__all__ = ["AuditLevel", "Decision", "decide"]
+__all__ = ["AuditExtent", "Decision", "decide"]

@@ -32,7 +32,7 @@ SMALL_AUDIT_WORK = 60
 """The least work of a small audit, in the units of ``Sample``."""
 
 
-class AuditLevel(Enum):
+class AuditExtent(Enum):
     """How much to audit. A small audit has a smaller sample, and tests handlers for purity, but not predicates."""
 
     FULL = auto()
@@ -100,13 +100,13 @@ def search_and_audit(
     allowance: Allowance,
     *,
     engine: SearchEngine[Search_co],
-    audit_level: AuditLevel,
+    audit_extent: AuditExtent,
     starts: Iterable[Any] | None,
     finds_growth: bool,
 ) -> Decision[Search_co]:
     """Run an engine, and compare its result with the reference semantics."""
     # The purity test takes snapshots of the model's variables, so it begins before the model runs.
-    purity = None if audit_level is AuditLevel.NONE else Purity(check.system, check.properties)
+    purity = None if audit_extent is AuditExtent.NONE else Purity(check.system, check.properties)
     search = engine.search(check, allowance)
     verdicts = search.verdicts()
     operations = search.operations
@@ -116,7 +116,7 @@ def search_and_audit(
     if purity is None:
         return Decision(search, Audit(verdicts), operations, growth=growth)
 
-    is_full = _needs_full_audit(audit_level, purity, search, verdicts)
+    is_full = _needs_full_audit(audit_extent, purity, search, verdicts)
     audited = audit(
         check.system,
         search,
@@ -133,11 +133,11 @@ def search_and_audit(
 
 
 def _needs_full_audit(
-    level: AuditLevel, purity: Purity, search: Explored, verdicts: Iterable[Verdict]
+    extent: AuditExtent, purity: Purity, search: Explored, verdicts: Iterable[Verdict]
 ) -> bool:
-    if level is AuditLevel.FULL_IF_COMPLETE:
+    if extent is AuditExtent.FULL_IF_COMPLETE:
         return purity.has_user_code and search.is_complete
-    if level is AuditLevel.FULL_IF_CONCLUSIVE:
+    if extent is AuditExtent.FULL_IF_CONCLUSIVE:
         has_violation = any(verdict.outcome is Outcome.VIOLATED for verdict in verdicts)
         return purity.has_user_code and (search.is_complete or has_violation)
-    return level is AuditLevel.FULL
+    return extent is AuditExtent.FULL

@@ -22,7 +22,7 @@ from everyway.language.semantics.shapes import GrowingFields
 from everyway.language.system import System
 
 from .audited_search import (
-    AuditLevel,
+    AuditExtent,
     search_and_audit,
     search_with_cap_if_needed,
     with_recorded_rules,
@@ -45,7 +45,7 @@ def decide(
     engine: SearchEngine[Search_co],
     allowance: Allowance = UNLIMITED,
     *,
-    audit_level: AuditLevel = AuditLevel.FULL,
+    audit_extent: AuditExtent = AuditExtent.FULL,
     starts: Iterable[Any] | None = None,
     finds_growth: bool = False,
     is_engine_metered: bool = False,
@@ -59,7 +59,7 @@ def decide(
         check: the system, properties and search options.
         engine: usually ``PORTFOLIO``, which chooses among the others.
         allowance: the limit on work, and the progress callback.
-        audit_level: how much to audit.
+        audit_extent: how much to audit.
         starts: the initial states of the engine, if they differ from those of the system.
         finds_growth: whether to look for ``Decision.growth``, before the audit uses the remaining time.
         is_engine_metered: whether the engine counts the look-ahead of late timeouts against ``allowance.max_work``. It
@@ -70,7 +70,7 @@ def decide(
     search = partial(
         search_and_audit,
         engine=engine,
-        audit_level=audit_level,
+        audit_extent=audit_extent,
         starts=list(starts) if starts is not None and may_pile_up(check) else starts,
         finds_growth=finds_growth,
     )

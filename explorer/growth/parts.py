@@ -177,15 +177,15 @@ def steadily_growing(values: Iterable[tuple[str, Any, int]], depth: int) -> Grow
     seen: dict[str, set[Any]] = defaultdict(set)
     largest: dict[str, Any] = {}
     increases: dict[str, set[int]] = defaultdict(set)
-    for name, value, level in values:
+    for name, value, at in values:
         seen[name].add(value)
         if size(value) > size(largest.setdefault(name, value)):
             largest[name] = value
-            increases[name].add(level)
+            increases[name].add(at)
     growing = [
         name
-        for name, levels in increases.items()
-        if len(levels) >= MIN_INCREASES and len({4 * level // (depth + 1) for level in levels}) == 4
+        for name, depths in increases.items()
+        if len(depths) >= MIN_INCREASES and len({4 * at // (depth + 1) for at in depths}) == 4
     ]
     if not growing:
         return None

@@ -253,7 +253,7 @@ class _NumberedRetries(ReleaseOrder):
         """Yield the cycle of each timeout that is released in a world."""
         if first := self._first_starved(world):
             yield from filter(None, (self._cycle_of(timeout, world) for timeout in first))
-            yield from self._next_level.cycles(world)
+            yield from self._after_release.cycles(world)
 
     def find_growth(self, world: World, ignored: GrowingFields) -> GrowingFields:
         """Return the ignored fields, and those that grow while a timeout of a world stays held."""
@@ -264,11 +264,11 @@ class _NumberedRetries(ReleaseOrder):
                 if len(run) > GROWTH_RUN_STEPS:
                     growing |= GrowingFields.of(run)
         if growing == ignored and self._first_starved(world):
-            return self._next_level.find_growth(world, ignored)
+            return self._after_release.find_growth(world, ignored)
         return growing
 
     @cached_property
-    def _next_level(self) -> _NumberedRetries:
+    def _after_release(self) -> _NumberedRetries:
         return _NumberedRetries(self._expand_with_released, self._new_graph)
 
     def _starves(self, timeout: HeldTimeout, world: World) -> bool:

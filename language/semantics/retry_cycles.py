@@ -80,13 +80,13 @@ class ReleaseOrder(ABC):
 
     @property
     @abstractmethod
-    def _next_level(self) -> ReleaseOrder:
+    def _after_release(self) -> ReleaseOrder:
         """The same rule for the graph of ``_expand_with_released``."""
 
     def released(self, world: World) -> set[Timer]:
         """Return the held timers that fire in a world."""
         first = {timeout.timer for timeout in self._first_starved(world)}
-        return first | self._next_level.released(world) if first else first
+        return first | self._after_release.released(world) if first else first
 
     def _first_starved(self, world: World) -> list[HeldTimeout]:
         """Return the starved timeouts that wait for no other starved one; all of them, if each does."""
@@ -137,7 +137,7 @@ class RetryCycles(ReleaseOrder):
         """Whether each timeout starves in each world."""
 
     @cached_property
-    def _next_level(self) -> RetryCycles:
+    def _after_release(self) -> RetryCycles:
         return RetryCycles(self._expand_with_released, self._on_limit, self._on_pile_up)
 
     def _starves(self, timeout: HeldTimeout, world: World) -> bool:

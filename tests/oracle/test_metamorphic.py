@@ -33,7 +33,7 @@ from everyway import (
     until,
 )
 from everyway.explorer import Check
-from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
 from everyway.explorer.engines.tables.symmetry.permutations import NotSymmetricError, Permutations
 from everyway.explorer.portfolio import engine_for
@@ -187,7 +187,7 @@ def outcome(design, kind, watched, spelling=USUAL, **options):
 
     faults = {design.fault: 1} if design.fault else {}
     check = Check.of(protocol_of(design, spelling), KINDS[kind](is_done, is_stored), **faults, **options)
-    (verdict,) = decide(check, engine_for(check), audit_level=AuditLevel.NONE).verdicts
+    (verdict,) = decide(check, engine_for(check), audit_extent=AuditExtent.NONE).verdicts
     return verdict.outcome
 
 

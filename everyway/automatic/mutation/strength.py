@@ -33,7 +33,7 @@ from everyway.explorer.control.interrupts import raise_if_interrupted
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.decide import AuditLevel
+from everyway.explorer.decide import AuditExtent
 from everyway.explorer.engine import Allowance
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.resolvers.implicit import is_implicit
@@ -322,7 +322,7 @@ def _broken_under(
     if check.timing is None:
         result = CachedChecker(check, tests_purity=False).run(faults or Faults(), limits=limits)
     else:
-        result = check_by_method(evolve(check, limits=limits), Method.EXPLICIT, Allowance(), AuditLevel.NONE)
+        result = check_by_method(evolve(check, limits=limits), Method.EXPLICIT, Allowance(), AuditExtent.NONE)
     if result.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
     if result.stopped_by == StopReason.MAX_MEMORY:

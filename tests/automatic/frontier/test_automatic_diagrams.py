@@ -16,7 +16,7 @@ from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.checks.engine_checks import check_by_method
 from everyway.automatic.frontier.knowledge import implications
 from everyway.explorer import Check
-from everyway.explorer.decide import AuditLevel
+from everyway.explorer.decide import AuditExtent
 from everyway.explorer.engine import Allowance
 from everyway.explorer.portfolio.methods import Method
 from everyway.models.duel import Duel
@@ -24,7 +24,7 @@ from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 def with_diagrams(check, max_work=100):
-    return check_by_method(check, Method.SYMBOLIC, Allowance(max_work), AuditLevel.FULL_IF_COMPLETE)
+    return check_by_method(check, Method.SYMBOLIC, Allowance(max_work), AuditExtent.FULL_IF_COMPLETE)
 
 
 @pytest.mark.parametrize(

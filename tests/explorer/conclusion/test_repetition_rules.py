@@ -11,7 +11,7 @@ from everyway.explorer import Check
 from everyway.explorer.conclusion import more_copies
 from everyway.explorer.conclusion.more_copies import Searches
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.decide import AuditLevel, Decision
+from everyway.explorer.decide import AuditExtent, Decision
 from everyway.explorer.engine import Allowance
 from everyway.explorer.safeguards.audit import Audit
 from everyway.explorer.safeguards.copies import UnconfirmedError, as_unconfirmed
@@ -38,8 +38,8 @@ class Script:
         self.flaws = flaws
         self.calls = []
 
-    def __call__(self, check, engine, allowance, audit_level=AuditLevel.FULL, finds_growth=False):
-        bound, is_probe = check.system.copy_bound, audit_level is AuditLevel.NONE
+    def __call__(self, check, engine, allowance, audit_extent=AuditExtent.FULL, finds_growth=False):
+        bound, is_probe = check.system.copy_bound, audit_extent is AuditExtent.NONE
         self.calls.append(SimpleNamespace(check=check, engine=engine, allowance=allowance))
         flaws = {flaw for flaw, bounds in self.flaws.items() if bound in bounds}
         verdicts = tuple(self._verdict(check.system, promise, is_probe) for promise in check.properties)

@@ -27,7 +27,7 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.control.time_limit import ProgressCallback
-from everyway.explorer.decide import AuditLevel, Decision, decide
+from everyway.explorer.decide import AuditExtent, Decision, decide
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES, MAX_WALK_STATES
 from everyway.explorer.engines.tables.properties import PropertyTables
@@ -132,7 +132,7 @@ class CachedChecker:
                 self._system, faults, self._worker, width, known_moves, counts_evaluations, known_parts
             ),
             Allowance(max_work, on_progress=on_progress, searches_waits=searches_waits),
-            audit_level=self._audit_level(tested, samples_predicates=samples_predicates),
+            audit_extent=self._audit_extent(tested, samples_predicates=samples_predicates),
             starts=initial_states(self._system, faults),
             is_engine_metered=True,
         )
@@ -194,11 +194,11 @@ class CachedChecker:
             fairness = with_fair_repairs(self._fairness) if are_fair else self._fairness
             self._system = self._system.replace(fairness=fairness)
 
-    def _audit_level(self, tested: set[tuple[str, bool]], *, samples_predicates: bool) -> AuditLevel:
+    def _audit_extent(self, tested: set[tuple[str, bool]], *, samples_predicates: bool) -> AuditExtent:
         if not self._tests_purity:
-            return AuditLevel.NONE
+            return AuditExtent.NONE
         is_due = samples_predicates and not tested <= self._sampled
-        return AuditLevel.FULL_IF_CONCLUSIVE if is_due else AuditLevel.SMALL
+        return AuditExtent.FULL_IF_CONCLUSIVE if is_due else AuditExtent.SMALL
 
     def _result(
         self, check: Check, decision: Decision[SharedTableSearch], *, samples_predicates: bool

@@ -10,7 +10,7 @@ from attrs import evolve
 from everyway.automatic.frontier.space.inference import parts_read
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES
 from everyway.explorer.portfolio.methods import Method, engine_for_method
@@ -31,14 +31,14 @@ class _RecordingSearch(Protocol):
 
 
 def check_by_method(
-    check: Check, method: Method, allowance: Allowance, audit_level: AuditLevel
+    check: Check, method: Method, allowance: Allowance, audit_extent: AuditExtent
 ) -> CheckResult:
     """Decide a check on the portfolio's engine for a method. Raises ``ModelError`` if the model is impure."""
     metered = engine_for_method(check, method)
     assert metered is not None
     is_symbolic = method is Method.SYMBOLIC
     check = evolve(check, reduce=not is_symbolic, stop_when_decided=not is_symbolic)
-    decision = decide(check, metered.engine, allowance, audit_level=audit_level)
+    decision = decide(check, metered.engine, allowance, audit_extent=audit_extent)
     search = decision.search
     if isinstance(search, _RecordingSearch):
         result = CheckResult.of(check, decision, search.actions)

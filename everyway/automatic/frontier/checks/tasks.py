@@ -26,7 +26,7 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import in_use, release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.control.time_limit import ProgressCallback
-from everyway.explorer.decide import AuditLevel
+from everyway.explorer.decide import AuditExtent
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.growth.probe import MAX_SECONDS, GrowthProbe, KnownParts
@@ -260,14 +260,14 @@ def _run_method(checker: CachedChecker, task: Task, on_progress: ProgressCallbac
     properties = [prop for prop in check.properties if prop.name not in task.skipped]
     check = evolve(check, properties=properties, limits=task.limits)
     return check_by_method(
-        check, task.method, Allowance(task.max_work, on_progress=on_progress), _audit_level(task)
+        check, task.method, Allowance(task.max_work, on_progress=on_progress), _audit_extent(task)
     )
 
 
-def _audit_level(task: Task) -> AuditLevel:
+def _audit_extent(task: Task) -> AuditExtent:
     if not task.template.tests_purity:
-        return AuditLevel.NONE
-    return AuditLevel.FULL_IF_COMPLETE if task.samples_predicates else AuditLevel.SMALL
+        return AuditExtent.NONE
+    return AuditExtent.FULL_IF_COMPLETE if task.samples_predicates else AuditExtent.SMALL
 
 
 def _checker(task: Task) -> CachedChecker:
