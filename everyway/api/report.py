@@ -58,10 +58,10 @@ class Report(OldReportAttributes):
     is_complete: bool
     """Whether every state under the bounds was visited."""
     stopped: str = ""
-    """Why the search stopped early, as text; empty if it is complete."""
+    """Why the search stopped early, as text. It may be complete, if only the runs beyond its bound were cut short."""
     stopped_by: str = ""
     """Why the search stopped early: "max_states", "max_seconds", "max_memory", "max_disk", "max_depth", "large_round",
-    "interrupt", "decided", "audit", "max_work", "not_reducible" or "walks". Empty if it is complete."""
+    "interrupt", "decided", "audit", "max_work", "not_reducible" or "walks". Empty if nothing stopped it."""
     findings: tuple[Finding, ...] = ()
     """Caveats to the verdicts; see ``notices`` and ``assumptions``."""
     growth: Growth | None = None

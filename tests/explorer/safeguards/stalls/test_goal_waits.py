@@ -32,6 +32,7 @@ from everyway.cli.frontier_grid import mark_of
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.explorer import Check, Waits
+from everyway.explorer.control.time_limit import SearchAborted
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
 from everyway.explorer.safeguards.regions.tables import TableRegion
 from everyway.explorer.safeguards.stalls.beyond import Beyond
@@ -341,6 +342,26 @@ def test_a_pass_states_the_last_bound_whose_search_has_finished(monkeypatch):
     allow_bounds_up_to(monkeypatch, 16)
     report = check(Job(), bound="n=4", strict=True)
     assert (report.outcome, str(report["ends"].followed_to)) == (Outcome.HOLDS, "n ≤ 16")
+
+
+@pytest.mark.parametrize(
+    ("reason", "words", "exit_code"),
+    [("interrupt", "interrupted", 130), ("max_seconds", "the time was up", 3)],
+)
+def test_a_report_says_that_a_limit_has_ended_the_search_of_the_waits(
+    monkeypatch, capsys, reason, words, exit_code
+):
+    def stop(examination):
+        examination._time_limit.reason = reason
+        raise SearchAborted
+
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination._Examination.run", stop)
+    report = check(Job(), bound="n=4")
+    assert (report.outcome, report.stopped_by) == (Outcome.UNKNOWN, reason)
+    assert as_json(report)["exit_code"] == exit_code
+    with printing_report(report, ReportOptions()):
+        pass
+    assert f"{words} before the runs beyond the bound were checked" in capsys.readouterr().out
 
 
 def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
