@@ -315,7 +315,7 @@ class _Examination:
             gc.collect()
             release_freed_memory()
             if verdict.why == TOO_MANY_WAITS:
-                verdict = evolve(verdict, why=f"{TOO_MANY_WAITS}; following them needs more memory")
+                verdict = evolve(verdict, why=f"{TOO_MANY_WAITS}; that needs more memory")
         return verdict
 
     def _judge_waits(

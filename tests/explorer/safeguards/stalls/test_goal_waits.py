@@ -374,7 +374,7 @@ def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
     with printing_report(report, ReportOptions()):
         pass
     lines = capsys.readouterr().out.splitlines()
-    assert "~ ends: some runs still wait at the bound, perhaps for ever" in lines
+    assert "~ ends: a stall beyond the bound is not ruled out" in lines
     assert lines[-1].startswith("1 partly decided")
 
 

@@ -231,7 +231,7 @@ def test_waits_that_do_not_fit_into_the_memory_limit_allow_no_full_pass(monkeypa
     monkeypatch.setattr(f"everyway.explorer.safeguards.stalls.goal_waits.{size}", 1 << 40)
     verdict = verdict_on(Attempts(20), eventually(is_done), bound="n=2", memory="100G")
     assert verdict.is_partial
-    assert verdict.why == f"{TOO_MANY_WAITS}; following them needs more memory"
+    assert verdict.why == f"{TOO_MANY_WAITS}; that needs more memory"
 
 
 @pytest.mark.parametrize(("last", "expected"), [(1_500, False), (10**9, True)])
