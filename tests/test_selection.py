@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -158,3 +159,9 @@ def test_the_cpu_time_of_a_test_in_a_worker_includes_its_child_processes(run, tm
         [sys.executable, ROOT / ".ci/cpu_times.py", tmp_path / "build", "times"], text=True
     )
     assert set(re.findall(r"^ +[\d.]+ s  (.*)", output, re.M)) == {"times", *charged}
+
+
+def test_no_two_files_of_tests_have_the_same_name():
+    """CI tests each folder in its own process, but the campaign collects them all in one."""
+    names = Counter(path.name for path in (ROOT / "tests").rglob("test_*.py"))
+    assert [name for name, count in names.items() if count > 1] == []

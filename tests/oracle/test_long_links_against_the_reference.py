@@ -26,7 +26,7 @@ from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.renaming import rename_nodes
 from everyway.language.faults import FAULTS
 from everyway.language.semantics.bound import Bound
-from everyway.language.semantics.configuration import UndeliverableCap
+from everyway.language.semantics.definition import UndeliverableCap
 from everyway.language.transition_system import with_bound
 
 REPAIRED = {"restarts": {"crashes": 1}, "heals": {"partitions": 1}}
