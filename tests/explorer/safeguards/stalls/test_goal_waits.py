@@ -395,7 +395,7 @@ def test_the_automatic_search_begins_its_verdict_with_a_partial_pass(monkeypatch
     assert evolve(found, is_strict=True).outcome is Outcome.VIOLATED
     with printing_frontier(found, ReportOptions(), ["job.py"]):
         pass
-    assert capsys.readouterr().out.count("for ever") == 1
+    assert capsys.readouterr().out.count("is not ruled out") == 1
 
 
 def test_a_combined_promise_gets_the_worst_result_of_its_goals():
