@@ -22,7 +22,8 @@ from .check import run_briefly
 RECHECK_WORK = 1.5
 """The limit of each search that tries a check before it is printed, in units of about a second."""
 DEEP_FAULTS = 3
-"""If a model needs a bound, a run with this many faults is not tried. That takes long, and rarely succeeds."""
+"""In a model that needs a bound, or is too large for some single fault, a run with this many faults is not tried. That
+takes long, and rarely succeeds."""
 HURRIED_PROBE_SECONDS = 1.0
 """After Ctrl-C or the end of ``--within``, the user expects a quick exit. A stuck handler gets no more either."""
 
@@ -65,12 +66,14 @@ def finding_again(frontier: Frontier, found: Break, deadline: float) -> Check | 
     and lie far beyond the reach of a breadth-first search. So its check is tried, first plainly and then reduced.
     These tries end at Ctrl-C, or soon after the ``deadline``, which is a value of ``time.monotonic()``.
     """
-    check, verdict = recheck_of(frontier, found), found.verdict
+    verdict = found.verdict
     if verdict.is_shortest or verdict.path is None or verdict.outcome is Outcome.UNKNOWN:
-        return check
-    faults = sum(is_fault(visit.action) for visit in verdict.path[1:])
-    is_endless = bool(check.bound or frontier.check.bound)
-    if is_endless and faults >= DEEP_FAULTS:
+        return recheck_of(frontier, found)
+    is_deep = sum(is_fault(visit.action) for visit in verdict.path[1:]) >= DEEP_FAULTS
+    if is_deep and (frontier.check.bound or frontier.undecided_reasons):
+        return None
+    check = recheck_of(frontier, found)  # its probe may find a counter that the search has not met
+    if is_deep and check.bound:
         return None
     began = time.monotonic()
     seconds = max(HURRIED_PROBE_SECONDS, 0.0 if _is_hurried(frontier) else deadline - began)

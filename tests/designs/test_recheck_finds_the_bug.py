@@ -1,13 +1,17 @@
 """The command that a report prints for testing a fix finds the bug in the unchanged design."""
 
 import json
+import math
 import shlex
 from pathlib import Path
 
 import pytest
+from attrs import evolve, frozen
 from designs.design import DESIGNS
 from typer.testing import CliRunner
 
+from everyway import Node, Protocol, always, climb, durable, restart
+from everyway.api.recheck import finding_again
 from everyway.cli.program import app
 
 pytestmark = pytest.mark.slow
@@ -85,3 +89,29 @@ def test_the_json_of_a_stall_without_faults_describes_a_search_within_its_bound(
     result = run("check", f"{FOLDER}/drafts/newest_first.py:Wrong", "--max-work=1", "--on=1", "--json")
     report = json.loads(result.stdout)
     assert (result.exit_code, report["stopped_by"], report["is_complete"]) == (3, None, True)
+
+
+@frozen
+class Fragile(Node):
+    restarts: int = durable(0)
+
+    @restart
+    def count(self):
+        return self.become(restarts=self.restarts + 1)
+
+
+class Restarts(Protocol):
+    def nodes(self):
+        return {"node": Fragile()}
+
+    def promises(self):
+        return [always(lambda world: world["node"].restarts < 3, name="few")]
+
+
+@pytest.mark.parametrize(("undecided", "is_tried"), [({}, True), ({"partitions": "too many states"}, False)])
+def test_a_sampled_run_with_many_faults_is_tried_only_in_a_model_that_is_small(undecided, is_tried):
+    frontier = climb(Restarts(), max_work=5, workers=1)
+    [found] = frontier.mistakes
+    sampled = evolve(found, verdict=evolve(found.verdict, is_shortest=False))
+    check = finding_again(evolve(frontier, undecided_reasons=undecided), sampled, math.inf)
+    assert (check is not None) == is_tried
