@@ -321,8 +321,13 @@ class GrowthProbe:
         in_flight, selected = self._parts.message_names(), {}
         for name, measure in self._measures.items():
             owners = self._parts.owners(_without_length(name))
-            if sends if name in in_flight else (node in owners or not owners):
+            if name in in_flight:
+                if sends:
+                    selected[name] = measure
+            elif not owners:
                 selected[name] = measure
+            elif node is not None and node in owners:  # the other owners have set their records earlier
+                selected[name] = self._parts.of_node(node).measure(name)
         return selected
 
     def _cause(self, records: Records) -> str:
