@@ -220,8 +220,12 @@ class SystemDefinition:
         )
 
     def reuse_polls(self, other: SystemDefinition) -> None:
-        """Take over the slow analysis of polls from a system that differs only in its fault budgets or copies."""
-        vars(self).update(polls=other.polls)
+        """Take over the slow analysis of polls from a system with the same options, if its protocol is equal too.
+
+        The fault budgets and the bound on copies may differ.
+        """
+        if self.protocol == other.protocol:
+            vars(self).update(polls=other.polls)
 
     def _explore_locally(self) -> list[LocalStep]:
         order_reads = OrderReads()  # no promise reads these states, which need not be reachable

@@ -59,3 +59,14 @@ def test_work_that_a_region_refuses_is_not_charged():
     with pytest.raises(OutOfWorkError):
         region.spend_ahead(70.0)
     assert region.work == 1.0
+
+
+def test_the_polls_of_a_model_are_analysed_once_for_all_faults_but_again_for_another_size():
+    evidence = Evidence(TwoPhaseCommit(), tasks.CheckTemplate(None, ()), None, None)
+    axes = {axis.name: axis for axis in evidence.axes}
+
+    def polls_with_more(name):
+        return evidence.check_at(evidence.space.alone(axes[name], axes[name].usual + 1)).system.polls
+
+    assert polls_with_more("losses") is polls_with_more("crashes")
+    assert polls_with_more("losses") is not polls_with_more("participants")

@@ -133,7 +133,10 @@ class Evidence:
     def check_at(self, config: Configuration) -> Check:
         """Return the single check of a configuration."""
         parameters, faults = self.space.subject(config)
-        return self.template_at(config).check(with_parameters(self.model, parameters), faults)
+        check = self.template_at(config).check(with_parameters(self.model, parameters), faults)
+        if isinstance(check.system, System) and isinstance(self.check.system, System):
+            check.system.reuse_polls(self.check.system)
+        return check
 
     def add_properties(self, properties: Sequence[Property]) -> None:
         """Register promises. A model may make some of them only with certain parameters."""

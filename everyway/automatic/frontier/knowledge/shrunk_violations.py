@@ -351,7 +351,7 @@ def _check_factory(evidence: Evidence, found: Counterexample) -> CheckFactory:
 
     def check_of(model: Any, faults: Faults | None) -> Check:
         check = template.check(model, faults)
-        if isinstance(found.system, System) and model == found.system.protocol:
+        if isinstance(found.system, System):
             check.system.reuse_polls(found.system)
         return check
 
