@@ -361,7 +361,7 @@ def test_a_report_says_that_a_limit_has_ended_the_search_of_the_waits(
     assert as_json(report)["exit_code"] == exit_code
     with printing_report(report, ReportOptions()):
         pass
-    assert f"{words} before the runs beyond the bound were checked" in capsys.readouterr().out
+    assert f"{words} after the search within the bound" in capsys.readouterr().out
 
 
 def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
