@@ -2,6 +2,7 @@
 
 - ``parts.py``: the part that kept growing in a search.
 - ``probe.py``: finds such parts before a search, by the random runs of ``weighted_runs.py``.
+- ``sizes.py``: measures the parts after each step of such a run.
 - ``jumps.py``: the steps that raise a part by much, for which a bound must leave room.
 - ``pile_up.py``: notices that messages pile up at a node that can never restart.
 """

@@ -15,15 +15,13 @@ import math
 import threading
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
-from functools import cache
 from typing import Any
 
 from attrs import evolve, frozen
 
 from everyway.explorer.control.deadline import try_until
-from everyway.language.action import Action
 from everyway.language.boundary import bound_of, boundary_of, parts_of
-from everyway.language.semantics.bound import MESSAGES, Bound, Measure, size_of
+from everyway.language.semantics.bound import MESSAGES, Bound, size_of
 from everyway.language.semantics.definition import UndeliverableCap
 from everyway.language.shared import Shared
 from everyway.language.system import System
@@ -42,6 +40,7 @@ from .parts import (
     bound_after,
     state_parts,
 )
+from .sizes import PartSizes
 from .weighted_runs import WeightedRuns
 
 MIN_RECORDS = 10
@@ -183,12 +182,7 @@ class GrowthProbe:
         self._runs = WeightedRuns(system, seed)
         self._hint: _Point | None = None
         self._parts = parts_of(system) if isinstance(system, System | Shared) else None
-        self._measures: dict[str, Measure] = {}
-        if self._parts is not None:
-            names, in_flight = self._parts.names(), self._parts.message_names()
-            names += [f"len({name})" for name in names if name not in in_flight]
-            self._measures = {name: self._parts.measure(name) for name in names}
-        self._measures_after = cache(self._select_measures)
+        self._sizes = None if self._parts is None else PartSizes(self._parts)
 
     @property
     def work(self) -> float:
@@ -284,19 +278,16 @@ class GrowthProbe:
 
     def _after(self, before: _Point, action: Any, state: Any, *, measures_messages: bool = True) -> _Point:
         """Return a state with the records of the run that leads to it."""
-        if self._parts is None:
+        sizes: Mapping[str, float]
+        if self._sizes is None:
             sizes = {name: size_of(value) for name, value in state_parts(state)}
         else:
-            measures = self._measures
-            if isinstance(action, Action):
-                sends = measures_messages and (bool(action.sent) or action.is_fault)
-                measures = self._measures_after(action.node, sends=sends)
-            sizes = {name: measure(state) for name, measure in measures.items()}
+            sizes = self._sizes.after(action, state, before.records, measures_messages=measures_messages)
         records = dict(before.records)
         for name, size in sizes.items():
             if name not in records or size > records[name][-1]:
-                if size > records.get(name, (0,))[-1] + HIDING_SIZE:
-                    self._measure_inside(name, state)
+                if self._sizes is not None and size > records.get(name, (0,))[-1] + HIDING_SIZE:
+                    self._sizes.add_inner_parts(name, state)
                 records[name] = (*records.get(name, ()), size)
                 self._largest_seen[name] = max(size, self._largest_seen.get(name, size))
         after = _Point(state, records, before.pause, before.quiet_steps + 1, before)
@@ -305,30 +296,6 @@ class GrowthProbe:
             if after.count > before.count
             else after
         )
-
-    def _measure_inside(self, name: str, state: Any) -> None:
-        """From now on also measure the fields of a part, such as the version of a row that has a large balance."""
-        if self._parts is None or name in self._parts.message_names():
-            return
-        for inner in self._parts.inner_names(name, state):
-            if inner not in self._measures:
-                self._measures[inner] = self._parts.measure(inner)
-                self._measures_after.cache_clear()
-
-    def _select_measures(self, node: str | None, *, sends: bool) -> dict[str, Measure]:
-        """Return the measures that a step of a node can raise."""
-        assert self._parts is not None
-        in_flight, selected = self._parts.message_names(), {}
-        for name, measure in self._measures.items():
-            owners = self._parts.owners(_without_length(name))
-            if name in in_flight:
-                if sends:
-                    selected[name] = measure
-            elif not owners:
-                selected[name] = measure
-            elif node is not None and node in owners:  # the other owners have set their records earlier
-                selected[name] = self._parts.of_node(node).measure(name)
-        return selected
 
     def _cause(self, records: Records) -> str:
         """Return the part that drives the others. Messages come last, because they pile up behind most counters."""

@@ -175,9 +175,10 @@ class StateParts:
 
     def on_nodes(self, bound: Bound) -> Bound:
         """Return the limits of a bound that are on fields of nodes, and on nothing else."""
-        return Bound(tuple((name, limit) for name, limit in bound.limits if self._is_in_nodes(name)))
+        return Bound(tuple((name, limit) for name, limit in bound.limits if self.is_in_nodes(name)))
 
-    def _is_in_nodes(self, name: str) -> bool:
+    def is_in_nodes(self, name: str) -> bool:
+        """Return whether a part lies in the fields of nodes, and nowhere else."""
         length = _LENGTH.fullmatch(name)
         enclosing = [length[1] if length else name]
         while inner := _INNER.fullmatch(enclosing[-1]):
