@@ -35,6 +35,7 @@ from everyway.explorer.safeguards.regions.tables import BYTES_PER_STATE, TableRe
 from everyway.explorer.verdict import (
     HEAL_SCOPE,
     NARROWED_SCOPE,
+    STOPPED_AT_BOUND,
     TOO_MANY_WAITS,
     Outcome,
     Path,
@@ -107,6 +108,8 @@ def examine(
         with suppress(OutOfWorkError, MemoryError, ModelError):  # the model need not work beyond the boundary
             examined = search.time_limit.try_call(examination.run)
         examined = examination.known_stall if examined is None else examined
+        if examined is None and search.time_limit.reason and bound_of(system):
+            examined = evolve(undecided, why=STOPPED_AT_BOUND)
         results.append(unexamined if examined is None else examined)
         work += examination.work
         if results[-1].waits is Waits.GROWING:

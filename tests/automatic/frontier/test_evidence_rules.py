@@ -37,6 +37,7 @@ from everyway.automatic.frontier.knowledge.recording import (
     add_violation,
     lacks_implicit,
 )
+from everyway.automatic.frontier.results.standings import _doubts
 from everyway.automatic.frontier.results.undecided import weakest_at_boundary
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.storage.stored_results import from_stored, to_stored
@@ -44,7 +45,15 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.parts import GrowingPart
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED
 from everyway.explorer.resolvers.implicit import ImplicitPromise
-from everyway.explorer.verdict import Stall, Unconfirmed, Verdict, Visit, Waits
+from everyway.explorer.verdict import (
+    STOPPED_AT_BOUND,
+    TOO_MANY_WAITS,
+    Stall,
+    Unconfirmed,
+    Verdict,
+    Visit,
+    Waits,
+)
 from everyway.language.finding import COPY_WITHHELD, Finding
 from everyway.language.semantics.bound import Bound
 
@@ -604,6 +613,15 @@ def test_a_partial_pass_counts_only_for_a_single_fault(count, counts):
     config = evidence.space.alone(next(axis for axis in evidence.axes if axis.name == "crashes"), count)
     add_within(evidence, config, 2, PARTIAL)
     assert is_held(evidence, "live", config) is counts
+
+
+@pytest.mark.parametrize(
+    ("why", "is_doubt"), [(TOO_MANY_WAITS, False), (STOPPED_AT_BOUND, False), ("a handler fails", True)]
+)
+def test_a_limit_in_a_check_beyond_the_table_is_no_doubt(evidence, why, is_doubt):
+    undecided = Verdict(LIVE, Outcome.UNKNOWN, why=why, rests_on_boundary=True, waits=Waits.UNFOLLOWED)
+    add_within(evidence, at(losses=2), 2, undecided)
+    assert [reason for _, reason in _doubts(evidence, LIVE)] == ([why] if is_doubt else [])
 
 
 def test_the_run_of_a_starved_timer_is_no_doubt(evidence):

@@ -28,7 +28,7 @@ from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
-from everyway.explorer.verdict import TOO_MANY_WAITS, Outcome, Verdict, Waits
+from everyway.explorer.verdict import STOPPED_AT_BOUND, TOO_MANY_WAITS, Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.boundary import parts_of
@@ -92,7 +92,7 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
 
 
 def _doubts(evidence: Evidence, prop: Property) -> tuple[tuple[Combination, str], ...]:
-    """Return ``Standing.doubts``. An open cell has its own reason, and a search that was only too large is no doubt."""
+    """Return ``Standing.doubts``. An open cell has its own reason, and a search that only met a limit is no doubt."""
     if prop.kind is PropertyKind.POSSIBLE:
         return ()
     notes = evidence.boundary_notes.get(prop.name, {})
@@ -104,7 +104,7 @@ def _doubts(evidence: Evidence, prop: Property) -> tuple[tuple[Combination, str]
         is_beyond_cell = not (
             evidence.space.has_at_most_one_fault(config) or is_held(evidence, prop.name, config)
         )
-        if note.is_partial or (is_beyond_cell and note.why != TOO_MANY_WAITS):
+        if note.is_partial or (is_beyond_cell and note.why not in (TOO_MANY_WAITS, STOPPED_AT_BOUND)):
             fewest.setdefault(note.why, combination(evidence, config))
     return tuple((faults, why) for why, faults in fewest.items())
 

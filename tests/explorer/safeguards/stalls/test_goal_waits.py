@@ -358,6 +358,7 @@ def test_a_report_says_that_a_limit_has_ended_the_search_of_the_waits(
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination._Examination.run", stop)
     report = check(Job(), bound="n=4")
     assert (report.outcome, report.stopped_by) == (Outcome.UNKNOWN, reason)
+    assert report["ends"].why == "the check stopped before it had followed the runs that leave the bound"
     assert as_json(report)["exit_code"] == exit_code
     with printing_report(report, ReportOptions()):
         pass
