@@ -24,8 +24,8 @@ from .frontier_wording import (
     extent_sections,
     impossible_faults,
     occurring_faults,
-    skipped_by_quick,
     skipped_searches,
+    skipped_stages,
     untried_faults,
 )
 from .scope import describe_restrictions, other_assumptions
@@ -47,7 +47,7 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
             **extent_sections(frontier),
             "not tried": [
                 *skipped_searches(frontier),
-                *skipped_by_quick(frontier),
+                *skipped_stages(frontier),
                 *untried_faults(frontier),
             ],
             "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
@@ -66,7 +66,7 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
         absent = enumerated([plural(kind) for kind in frontier.impossible])
         sections["faults"] = [f"{absent} never occurred; -v says why"] if impossible_faults(frontier) else []
     if _count_lines(sections) < MAX_LINES and not frontier.scope.undecided:
-        sections["not tried"] += skipped_by_quick(frontier)
+        sections["not tried"] += skipped_stages(frontier)
         sections["also tried"] = list(also_tried(frontier))
     return sections
 

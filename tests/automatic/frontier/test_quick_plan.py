@@ -3,11 +3,14 @@
 import math
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway import Node, Outcome, Protocol, UsageError, always, climb, parameter, possible
+from everyway.automatic.frontier.frontier import Ending
+from everyway.reports.frontier_scope import scope_sections
 from everyway.reports.frontier_table import cell, columns
-from everyway.reports.frontier_wording import skipped_by_quick
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import skipped_stages
 
 
 @frozen
@@ -49,9 +52,16 @@ def test_it_says_that_it_has_left_out_larger_sizes(max_work):
     found = search(Group(), quick=True, max_work=max_work)
     assert found.outcome is Outcome.HOLDS
     assert (
-        next(skipped_by_quick(found))
-        == "larger parameters, longer runs, more mixed faults: leave out --quick"
+        next(skipped_stages(found)) == "larger parameters, longer runs, more mixed faults: leave out --quick"
     )
+
+
+def test_a_search_whose_time_was_up_says_so():
+    found = evolve(search(Group(), quick=True), ended_by=Ending.MAX_SECONDS)
+    sections = scope_sections(found, is_bound_in_title=True, is_verbose=False)
+    assert sections["not tried"] == ["the rest of the search: the time was up"]
+    undecided = evolve(found, standings=(evolve(found["few"], outcome=Outcome.UNKNOWN),))
+    assert describe_outcome(undecided) == 'Undecided: the time was up before a search finished for "few".'
 
 
 def test_a_goal_that_needs_three_mixed_faults_is_no_bug():
