@@ -8,7 +8,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterator
 
-from everyway.automatic.frontier.frontier import Frontier, Standing, plural
+from everyway.automatic.frontier.frontier import Ending, Frontier, Standing, plural
 from everyway.explorer import Outcome, Waits
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
 from everyway.explorer.verdict import HEAL_SCOPE
@@ -24,8 +24,8 @@ from .frontier_wording import (
     extent_sections,
     impossible_faults,
     occurring_faults,
+    skipped_by_quick,
     skipped_searches,
-    skipped_stages,
     untried_faults,
 )
 from .scope import describe_restrictions, other_assumptions
@@ -33,6 +33,7 @@ from .scope import describe_restrictions, other_assumptions
 MAX_LINES = 3
 TEXT_WIDTH = 68
 """The room beside the longest label, in 80 columns."""
+_TIME_WAS_UP = "the rest of the search: the time was up"
 _SHORT_REPAIRS = {
     "every crashed node eventually restarts": "nodes restart",
     "every partition eventually heals": "partitions heal",
@@ -47,7 +48,7 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
             **extent_sections(frontier),
             "not tried": [
                 *skipped_searches(frontier),
-                *skipped_stages(frontier),
+                *skipped_by_quick(frontier),
                 *untried_faults(frontier),
             ],
             "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
@@ -66,7 +67,8 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
         absent = enumerated([plural(kind) for kind in frontier.impossible])
         sections["faults"] = [f"{absent} never occurred; -v says why"] if impossible_faults(frontier) else []
     if _count_lines(sections) < MAX_LINES and not frontier.scope.undecided:
-        sections["not tried"] += skipped_stages(frontier)
+        is_late = frontier.ended_by is Ending.MAX_SECONDS and not frontier.skipped_faults
+        sections["not tried"] += [_TIME_WAS_UP] if is_late else skipped_by_quick(frontier)
         sections["also tried"] = list(also_tried(frontier))
     return sections
 

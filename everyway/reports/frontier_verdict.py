@@ -118,12 +118,11 @@ def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> st
             starved = [standing for standing in undecided if standing.waits is Waits.STARVED]
             return f"{_names(starved)} may depend on timeout {timer.handler} of {timer.node}, which does not fire"
         return f"{what_breaks([found], quoted(claim_of(found.verdict.property)))} in an unconfirmed run"
-    if frontier.ended_by is Ending.MAX_SECONDS and not frontier.stuck_call:
-        return f"the time was up before a search finished for {_names(undecided)}"
+    in_time = " in time" if frontier.ended_by is Ending.MAX_SECONDS else ""
     if frontier.too_wide_bound:
-        return f"no search finished for {_names(undecided)}, even while {frontier.too_wide_bound}"
+        return f"no search finished{in_time} for {_names(undecided)}, even while {frontier.too_wide_bound}"
     if frontier.growth is not None:
-        return f"no search finished for {_names(undecided)}, because {frontier.growth.name} keeps growing"
+        return f"no search finished{in_time} for {_names(undecided)}, because {frontier.growth.name} keeps growing"
     return f"{_names(undecided)} could be neither confirmed nor refuted"
 
 

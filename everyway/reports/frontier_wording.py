@@ -158,11 +158,9 @@ def skipped_searches(frontier: Frontier) -> Iterator[str]:
         yield f"{enumerated([plural(kind) for kind in frontier.skipped_faults])}: the search ended first"
 
 
-def skipped_stages(frontier: Frontier) -> Iterator[str]:
-    """Yield what ``--within`` or ``--quick`` has left out of a search without a bug."""
-    if frontier.ended_by is Ending.MAX_SECONDS and not (frontier.mistakes or frontier.skipped_faults):
-        yield "the rest of the search: the time was up"
-    elif frontier.is_quick and not frontier.mistakes:
+def skipped_by_quick(frontier: Frontier) -> Iterator[str]:
+    """Yield what ``--quick`` has left out of a search without a bug."""
+    if frontier.is_quick and not frontier.mistakes:
         larger = ["larger parameters"] if adjustable_parameters(model_of(frontier.check.system)) else []
         mixed = ["more mixed faults"] if frontier.kinds else []
         yield f"{', '.join([*larger, 'longer runs', *mixed])}: leave out --quick"

@@ -7,10 +7,11 @@ from attrs import evolve, frozen
 
 from everyway import Node, Outcome, Protocol, UsageError, always, climb, parameter, possible
 from everyway.automatic.frontier.frontier import Ending
+from everyway.language.semantics.bound import Bound
 from everyway.reports.frontier_scope import scope_sections
 from everyway.reports.frontier_table import cell, columns
 from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.frontier_wording import skipped_stages
+from everyway.reports.frontier_wording import skipped_by_quick
 
 
 @frozen
@@ -52,7 +53,8 @@ def test_it_says_that_it_has_left_out_larger_sizes(max_work):
     found = search(Group(), quick=True, max_work=max_work)
     assert found.outcome is Outcome.HOLDS
     assert (
-        next(skipped_stages(found)) == "larger parameters, longer runs, more mixed faults: leave out --quick"
+        next(skipped_by_quick(found))
+        == "larger parameters, longer runs, more mixed faults: leave out --quick"
     )
 
 
@@ -61,7 +63,13 @@ def test_a_search_whose_time_was_up_says_so():
     sections = scope_sections(found, is_bound_in_title=True, is_verbose=False)
     assert sections["not tried"] == ["the rest of the search: the time was up"]
     undecided = evolve(found, standings=(evolve(found["few"], outcome=Outcome.UNKNOWN),))
-    assert describe_outcome(undecided) == 'Undecided: the time was up before a search finished for "few".'
+    assert describe_outcome(undecided) == 'Undecided: "few" could be neither confirmed nor refuted.'
+    unfinished = evolve(undecided, too_wide_bound=Bound((("n", 2),)))
+    assert (
+        describe_outcome(unfinished) == 'Undecided: no search finished in time for "few", even while n ≤ 2.'
+    )
+    verbose = scope_sections(found, is_bound_in_title=True, is_verbose=True)
+    assert not any("the time" in line for line in verbose["not tried"])  # another section says that
 
 
 def test_a_goal_that_needs_three_mixed_faults_is_no_bug():
