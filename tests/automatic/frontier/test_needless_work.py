@@ -1,5 +1,7 @@
 """The automatic search leaves out work that cannot change its result."""
 
+import random
+
 import pytest
 from attrs import frozen
 
@@ -9,6 +11,7 @@ from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.planning.requests import History, Request
 from everyway.explorer.safeguards.regions.region import OutOfWorkError, ReferenceRegion
 from everyway.language import System
+from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -70,3 +73,16 @@ def test_the_polls_of_a_model_are_analysed_once_for_all_faults_but_again_for_ano
 
     assert polls_with_more("losses") is polls_with_more("crashes")
     assert polls_with_more("losses") is not polls_with_more("participants")
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_shared_polls_are_those_that_each_system_would_find(seed):
+    evidence = Evidence(ThreePhaseCommit(participants=2), tasks.CheckTemplate(None, ()), None, None)
+    rng = random.Random(seed)
+    levels = {axis.name: rng.randint(0, 2) if axis.is_fault else axis.usual for axis in evidence.axes}
+    levels["restarts"] = min(levels["restarts"], levels["crashes"])
+    shared = evidence.check_at(tuple(levels.values())).system
+    own = evidence.template.check(shared.protocol, shared.faults).system
+    assert shared.polls is evidence.check.system.polls
+    assert own.polls.steps
+    assert shared.polls.steps == own.polls.steps
