@@ -10,6 +10,7 @@ from everyway import (
     Message,
     Node,
     Protocol,
+    assume,
     check,
     climb,
     compare,
@@ -114,3 +115,16 @@ def test_a_node_that_stays_down_hides_no_stall(monkeypatch):
     monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: found[type(model)])
     comparison = compare(Right(), Wrong(), within="10m")
     assert [(one.promise, one.breaker, one.is_stall) for one in comparison.differences] == [("ends", 1, True)]
+
+
+@pytest.mark.parametrize("given", [{"losses": 3}, {"losses": 1, "duplicates": 1}])
+def test_a_stall_is_named_and_classified_by_its_own_faults_if_the_search_starts_with_more(given):
+    class Assuming(Wrong):
+        assumes = (assume(duplicates=0),)
+        fairness = Fairness(restarts="weak", heals="weak")
+
+    found = search(Assuming, **given)
+    assert describe_outcome(found) == 'Probable bug: "ends" stalls after 1 lost message.'
+    assert cell(found["ends"], "losses").text == "stalls at 1"
+    single = found["ends"].unconfirmed.check
+    assert (single.system.faults.losses.count, single.system.faults.duplicates.count) == (1, 0)

@@ -97,6 +97,12 @@ def add_sampled_rounds(
 
 
 def _used_by(evidence: Evidence, config: Configuration, actions: Sequence[Any]) -> Configuration:
+    """Like ``_spent_by``, but no fault budget falls below the one with which the search started."""
+    spent = zip(evidence.axes, _spent_by(evidence, config, actions), strict=True)
+    return tuple(max(axis.usual, level) if axis.is_fault else level for axis, level in spent)
+
+
+def _spent_by(evidence: Evidence, config: Configuration, actions: Sequence[Any]) -> Configuration:
     """Return a configuration with its fault budgets lowered to those that a run spends."""
     levels: dict[str, int] = {}
     for axis, level in zip(evidence.axes, config, strict=True):
@@ -104,7 +110,7 @@ def _used_by(evidence: Evidence, config: Configuration, actions: Sequence[Any]) 
             level = min(level, levels["crashes"])
         elif axis.is_fault:
             level = sum(map(FAULTS[axis.name].is_spent_by, actions))
-        levels[axis.name] = max(axis.usual, level) if axis.is_fault else level
+        levels[axis.name] = level
     return tuple(levels.values())
 
 
@@ -147,22 +153,54 @@ def add_lowered_stall(
 
     Return the configuration with these budgets; None if the verdict has no such run.
     """
+    actions = _stalled_actions(evidence, verdict)
+    if actions is None:
+        return None
+    lowered = _used_by(evidence, config, actions)
+    if lowered != config and (replayed := _replay_stall(evidence, lowered, verdict)) is not None:
+        evidence.doubts.add(replayed, *evidence.space.split_copies(lowered), rises=rises)
+    return lowered
+
+
+def needed_by_stall(
+    evidence: Evidence, config: Configuration, verdict: Verdict
+) -> tuple[Configuration, Verdict]:
+    """For an undecided verdict, return the configuration that its run without progress needs, and the verdict there.
+
+    If the search starts with faults, every run is recorded under those, whether it has them or not.
+    """
+    actions = _stalled_actions(evidence, verdict) if _starts_with_faults(evidence) else None
+    needed = config if actions is None else _spent_by(evidence, config, actions)
+    replayed = None if needed == config else _replay_stall(evidence, needed, verdict)
+    return (config, verdict) if replayed is None else (needed, replayed)
+
+
+def _starts_with_faults(evidence: Evidence) -> bool:
+    return any(axis.is_fault and axis.usual for axis in evidence.axes)
+
+
+def _stalled_actions(evidence: Evidence, verdict: Verdict) -> list[Any] | None:
+    """Return the steps of a verdict's run without progress; None if it has none that is valid under lower budgets."""
     doubt = verdict.unconfirmed if verdict.is_doubted else None
     if doubt is None or doubt.verdict.stall is None or doubt.verdict.path is None:
         return None
     if verdict.property.name in evidence.reading_budgets:
         return None
-    lowered = _used_by(evidence, config, [visit.action for visit in doubt.verdict.path[1:]])
-    if lowered == config:
-        return config
-    system = evidence.check_at(lowered).system
+    return [visit.action for visit in doubt.verdict.path[1:]]
+
+
+def _replay_stall(evidence: Evidence, config: Configuration, verdict: Verdict) -> Verdict | None:
+    """Return an undecided verdict with its run replayed under the budgets of a configuration, if they allow it."""
+    doubt = verdict.unconfirmed
+    if doubt is None or doubt.verdict.path is None:
+        return None
+    system = evidence.check_at(config).system
     # With any number of duplicates, copies merge, so the run may have no counterpart.
     with suppress(EverywayError, LookaheadLimitError), bounded_lookahead(system):
         path = _replay_under_numbers(system, normalize_path(system, doubt.verdict.path))
         doubt = evolve(doubt, verdict=evolve(doubt.verdict, path=path))
-        verdict = evolve(verdict, property=evidence.properties[verdict.property.name], unconfirmed=doubt)
-        evidence.doubts.add(verdict, *evidence.space.split_copies(lowered), rises=rises)
-    return lowered
+        return evolve(verdict, property=evidence.properties[verdict.property.name], unconfirmed=doubt)
+    return None
 
 
 def _replay_under_numbers(system: System, path: Path) -> Path:
@@ -248,7 +286,7 @@ def lower_given_faults(evidence: Evidence, deadline: float) -> None:
 
     The run is replayed under the lower budgets, because a promise may read how many faults are left.
     """
-    if evidence.is_timed or not any(axis.is_fault and axis.usual for axis in evidence.axes):
+    if evidence.is_timed or not _starts_with_faults(evidence):
         return
     for name, violations in evidence.violations.items():
         for config, violation in violations.items():

@@ -20,6 +20,7 @@ from everyway.automatic.frontier.knowledge.implications import (
     stated_level,
     used_by_witness,
 )
+from everyway.automatic.frontier.knowledge.shrunk_violations import needed_by_stall
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
@@ -133,7 +134,10 @@ def _further_stall(evidence: Evidence, name: str) -> Break | None:
 
 def _stalls(evidence: Evidence, name: str) -> dict[str, int]:
     fewest: dict[str, int] = {}
-    for config, doubt in sorted(open_doubts(evidence, name).items()):
+    needed = (
+        needed_by_stall(evidence, config, doubt) for config, doubt in open_doubts(evidence, name).items()
+    )
+    for config, doubt in sorted(needed, key=lambda stall: stall[0]):
         found = combination(evidence, config)
         for kind, count in found.faults.items():
             if found == Combination(only(kind, count)) and count < ANY and not needs_copies(doubt):
@@ -194,10 +198,17 @@ def conclude_standings(
 def first_doubt(evidence: Evidence, name: str) -> Configuration | None:
     """Return the smallest configuration with an unconfirmed violation that would be a bug."""
     space = evidence.space
+
+    def is_assumed(config: Configuration, doubt: Verdict) -> bool:
+        if space.is_within_assumptions(name, config):
+            return True
+        needed, _ = needed_by_stall(evidence, config, doubt)
+        return space.is_within_assumptions(name, needed)
+
     configs = [
         config
-        for config in open_doubts(evidence, name)
-        if space.is_within_assumptions(name, config)
+        for config, doubt in open_doubts(evidence, name).items()
+        if is_assumed(config, doubt)
         if not (space.is_lowered(config) and is_held(evidence, name, space.restored(config)))
     ]
     return min(configs, key=lambda config: (_distance(evidence, config), config[::-1]), default=None)
@@ -223,8 +234,11 @@ def _starved_timer(evidence: Evidence, standing: Standing) -> Break | None:
 
 
 def _undecided_run(evidence: Evidence, config: Configuration | None, undecided: Verdict) -> Break | None:
+    if config is None:
+        return None
+    config, undecided = needed_by_stall(evidence, config, undecided)
     found = undecided.unconfirmed
-    if config is None or found is None or found.verdict.path is None:  # a journal stores no runs
+    if found is None or found.verdict.path is None:  # a journal stores no runs
         return None
     check, verdict = _as_single_check(evidence, config, found.verdict)
     verdict = evolve(verdict, outcome=Outcome.UNKNOWN, why=undecided.why)
