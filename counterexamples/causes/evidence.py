@@ -133,7 +133,7 @@ def find_evidence(
             if differing and _fails_despite_agreement(prop, states[-1], read, max(differing)[1]):
                 differing = [(number, location) for number, location in differing if number]
             rest = (write for write in written if write not in differing)
-            listed = _without_bystanders([*differing, *rest], compared)
+            listed = _without_bystanders([*differing, *rest], compared, states[-1])
             if not differing:
                 listed += _unchanged_peers(read, written, states[-1], operands)
             headline, fields = _describe_fields(listed[:MAX_VALUES], states)
@@ -168,14 +168,22 @@ def _variables_behind(operands: Sequence[Operand], read: frozenset[Location], st
     return f" ({enumerated(entries[:MAX_VALUES])})" if entries else ""
 
 
-def _without_bystanders(written: Sequence[tuple[int, Location]], compared: str) -> list[tuple[int, Location]]:
-    """If the compared values list several nodes, as a count of leaders does, leave out that field of the others."""
+def _without_bystanders(
+    written: Sequence[tuple[int, Location]], compared: str, end: Any
+) -> list[tuple[int, Location]]:
+    """If the compared values list several nodes, as a count of leaders does, leave out that field of the others.
+
+    A field that holds one of those names stays, because the list may show its value rather than a node.
+    """
     named = {
         (node, name) for _, (node, name) in written if node and re.search(rf"\b{re.escape(node)}\b", compared)
     }
     counts = Counter(name for _, name in named)
+    values, names = values_of(end), [node for node, _ in named]
     return [
-        (number, location) for number, location in written if location in named or counts[location[1]] < 2
+        (number, location)
+        for number, location in written
+        if location in named or counts[location[1]] < 2 or values.get(location) in names
     ]
 
 

@@ -213,6 +213,31 @@ def test_a_headline_has_the_values_that_break_the_promise_and_no_bystander():
     assert counterexample(Commit(), atomic).sentence == "W1.state = aborted and C.phase = committed."
 
 
+@frozen
+class Voter(Node):
+    favourite: str
+    vote: str = ""
+
+    @choice
+    def cast(self):
+        if self.favourite and not self.vote:
+            return self.become(vote=self.favourite)
+
+
+class Ballot(Protocol):
+    def nodes(self):
+        return {"A": Voter(""), "B": Voter("B"), "C": Voter("A")}
+
+
+@always
+def unanimous(world):
+    return len({voter.vote for voter in world.nodes(Voter)} - {""}) <= 1
+
+
+def test_a_value_that_is_the_name_of_a_node_hides_no_side_of_a_disagreement():
+    assert counterexample(Ballot(), unanimous).sentence.endswith("B.vote = B and C.vote = A.")
+
+
 class Unreleased(Shared):
     def variables(self):
         return {"is_locked": False, "pc": each("ab", "idle")}
