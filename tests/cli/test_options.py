@@ -10,6 +10,10 @@ BROKEN_MODELS = {
     "syntax.py": ("def nodes(self:\n", ["syntax.py has a syntax error in line 1"]),
     "raises.py": ("x = 1\nx = 1 / 0\n", ["raises.py cannot be imported", "ZeroDivisionError", "line 2"]),
     "needy.py": ("import no_such_thing_at_all\n", ["no_such_thing_at_all", "not installed", "line 1"]),
+    "assuming.py": (
+        "from everyway import assume\nassume(loses=0)\n",
+        ["assuming.py, line 2", "Did you mean 'losses'"],
+    ),
     "empty.py": ("x = 1\n", ["empty.py has no class that can be checked"]),
     "exits.py": ("import sys\nsys.exit(7)\n", ["exits.py", "SystemExit"]),
 }
