@@ -23,6 +23,7 @@ from everyway.reports.dead_nodes import advise_on_repairs
 from everyway.reports.frontier_table import cell, footnotes
 from everyway.reports.frontier_verdict import describe_outcome
 from everyway.reports.repair_wording import describe_results_with_repairs
+from everyway.reports.wording import describe_missing_restarts
 
 pytestmark = pytest.mark.slow
 
@@ -84,6 +85,22 @@ def test_a_single_check_says_that_the_partition_of_a_stall_never_heals():
     assert report.unconfirmed_trace(report["ends"]).lasting == "the network never heals"
     [answer] = describe_results_with_repairs(report)
     assert answer.startswith('"ends" holds if partitions heal. To assume that, use --fairness heals=weak.')
+
+
+def test_a_single_check_says_that_its_budget_keeps_the_node_of_a_stall_down():
+    class FragileBank(Bank):
+        can_crash = True
+
+    class Fragile(Right):
+        fairness = Fairness(restarts="weak")
+
+        def nodes(self):
+            return {"shop": Shop(), "bank": FragileBank(answers_again=True)}
+
+    report = check(Fragile(), crashes="1:bank", bound="shop.attempt=3")
+    assert report["ends"].has_stalled
+    [hint] = describe_missing_restarts(report)
+    assert hint.endswith("use --restarts 1")
 
 
 def test_the_run_of_a_stall_takes_the_restart_that_is_fair():
