@@ -26,6 +26,7 @@ from everyway.explorer.safeguards.stalls.goal_waits import Followed, GoalWaits
 from everyway.explorer.verdict import NARROWED_SCOPE, weakest
 from everyway.language.semantics.bound import Bound
 from everyway.reports.frontier_table import cell
+from everyway.testing import AssumptionWarning, assert_holds, assert_survives
 
 NEVER = 10**9
 FINISHES = eventually(lambda world: world["client"].is_done, name="finishes")
@@ -170,6 +171,21 @@ def test_waits_that_are_still_too_many_are_followed_from_a_smaller_bound(
         == f"the partition heals while client.attempt ≤ 2{NARROWED_SCOPE}"
     )
     assert seen == [{5}, {3}]
+
+
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+def test_an_assertion_warns_of_the_smaller_bound(monkeypatch, heals_first, short_partitions, assertion):
+    follow = GoalWaits.follow
+
+    def follow_only_early_exits(waits, exits):
+        is_late = any(world.is_partitioned and world["client"].attempt > 3 for world in exits)
+        return Followed(Waits.UNFOLLOWED) if is_late else follow(waits, exits)
+
+    monkeypatch.setattr(GoalWaits, "follow", follow_only_early_exits)
+    with pytest.warns(AssumptionWarning) as warned:
+        assertion(Retries(), FINISHES, bound="client.attempt=4", partitions=1)
+    scope = f"assumes: the partition heals while client.attempt ≤ 2{NARROWED_SCOPE}"
+    assert sum(str(warning.message).endswith(scope) for warning in warned) == 1
 
 
 def test_a_smaller_bound_without_a_partition_allows_no_full_pass(monkeypatch, heals_first, short_partitions):
