@@ -95,7 +95,7 @@ class ClimbKeywords:
     quick: Annotated[
         bool,
         option(
-            "End when the table of faults is final, without larger sizes and deep bugs.",
+            "End after the table of faults and a short search for deep bugs, without larger sizes.",
             panel=_PANEL,
             flag="--quick",
         ),

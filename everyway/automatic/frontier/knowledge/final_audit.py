@@ -1,7 +1,7 @@
 """Audits the final claims of an automatic search: the largest configurations in which each promise holds.
 
 Each check has had a small audit of its own. This one is larger, and uses a new system with the configuration's own
-fault budgets, so it shares no cache with the checks.
+fault budgets, so it shares no cache with the checks. It does share their polls, which define the steps.
 """
 
 from __future__ import annotations
