@@ -41,7 +41,8 @@ def decide_with_numbered_cycles(
 ) -> Decision[Search_co] | None:
     """Search with the timeouts of numbered cycles, and keep only the verdicts that count (``numbered_traffic.py``).
 
-    The result is None if the model raises an error, which may be due to a wrong guess.
+    An error of the model counts if long runs confirm the cycles of all timeouts so far. Otherwise it may be due to a
+    wrong guess, and the result is None.
     """
     promises = promises_to_repeat(system, first.search, first.verdicts, rule.growing)
     work = 0.0
@@ -50,6 +51,8 @@ def decide_with_numbered_cycles(
         try:
             decision = search(numbered)
         except ModelError:
+            if rule.fired and first.search.time_limit.try_call(rule.confirms_all):
+                raise
             return None
         fired_within = rule.fired
         may_ignore = bool if searches < MAX_NUMBERED_SEARCHES else None

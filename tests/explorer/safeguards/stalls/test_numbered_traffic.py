@@ -9,6 +9,7 @@ from attrs import evolve, frozen
 from everyway import (
     Envelope,
     Message,
+    ModelError,
     Node,
     Observer,
     Outcome,
@@ -148,6 +149,24 @@ def test_a_cycle_that_a_long_run_leaves_decides_nothing(ticker):
     report = check(Watched(ticker), [NEVER_FIRES, IN_ORDER], bound=BOUND)
     assert [verdict.waits for verdict in report.verdicts] == [Waits.STARVED] * 2
     assert outcomes(report) == [Outcome.UNKNOWN] * 2
+
+
+@frozen
+class MisspellingWatch(Watch):
+    @timeout(awaiting=lambda self: "ticker")
+    def expire(self):
+        return self.send("tickr", Put()) if self.fired else self.become(fired=True)
+
+
+@TRAFFIC
+def test_an_error_after_such_a_timeout_ends_the_check(ticker):
+    with pytest.raises(ModelError, match=r"(?s)no such node.*watch times out: expire"):
+        check(Watched(ticker, MisspellingWatch()), FIRES, bound=BOUND)
+
+
+def test_an_error_after_a_wrong_guess_does_not_count():
+    report = check(Watched(Ticker(beats_at=150), MisspellingWatch()), NEVER_FIRES, bound=BOUND)
+    assert report["fired"].waits is Waits.STARVED
 
 
 def test_a_promise_that_reads_the_ignored_field_stays_undecided():
