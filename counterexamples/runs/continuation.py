@@ -57,7 +57,7 @@ def extend_run(
         queue += [action for action in actions if action not in queue]
         action, after = min(
             enabled,
-            key=lambda step: (step[1] in visited, not _handles_message(step[0]), queue.index(step[0])),
+            key=lambda step: (step[1] in visited, not _is_urgent(step[0]), queue.index(step[0])),
         )
         queue.remove(action)
         run.append((action, after))
@@ -90,6 +90,11 @@ def _describe_retry(step: TraceStep) -> TraceStep:
 
 def _handles_message(action: Any) -> bool:
     return isinstance(action, Action) and action.envelope is not None
+
+
+def _is_urgent(action: Any) -> bool:
+    """Return whether an action takes turns with the messages. Numbered traffic would put a timeout off for ever."""
+    return _handles_message(action) or (isinstance(action, Action) and bool(action.ignored_fields))
 
 
 def continued(trace: Trace) -> Trace:

@@ -85,6 +85,9 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
             loop_steps=verdict.stall.loop_steps,
         )
     else:
+        # The example must have the timeouts that the search had.
+        if isinstance(system, System) and verdict.stall.ignored:
+            system = system.ignoring(verdict.stall.ignored)
         trace = replayed_lockout(system, goal, schedule)
     headline = (
         f"{capitalized(trace.property)}: {verdict.why.partition('; for a verdict')[0]}"  # without any advice

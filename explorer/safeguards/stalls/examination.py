@@ -407,6 +407,8 @@ class _Examination:
 
     def _stalled(self, path: Path | None, why: str, stall: Stall) -> Verdict:
         stall = evolve(stall, obligation=self._position, found_within=bound_of(self._system))
+        if isinstance(self._system, System) and self._system.numbered_cycles is not None:
+            stall = evolve(stall, ignored=self._system.numbered_cycles.growing)
         run = Verdict(self._verdict.property, Outcome.VIOLATED, path, is_shortest=False, why=why, stall=stall)
         copies = self._system.copy_bound if isinstance(self._system, System) else 1
         unconfirmed = Unconfirmed(evolve(run, waits=Waits.GROWING), copies)

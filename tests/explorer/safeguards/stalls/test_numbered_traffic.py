@@ -27,6 +27,7 @@ from everyway import (
 )
 from everyway.api.frontier import trace_of
 from everyway.api.schedules import replay_schedule, spell
+from everyway.counterexamples.runs.continuation import continued
 from everyway.explorer import Check, Waits
 from everyway.explorer.control.time_limit import TimeLimit
 from everyway.explorer.safeguards.stalls import persistence
@@ -167,6 +168,42 @@ def test_an_error_after_such_a_timeout_ends_the_check(ticker):
 def test_an_error_after_a_wrong_guess_does_not_count():
     report = check(Watched(Ticker(beats_at=150), MisspellingWatch()), NEVER_FIRES, bound=BOUND)
     assert report["fired"].waits is Waits.STARVED
+
+
+@frozen
+class Pinger(Node):
+    n: int = durable(0)
+
+    @on(Put)
+    def ping(self):
+        return self.become(n=self.n + 1).send("watch", Beat())
+
+
+@frozen
+class ForgetfulWatch(Node):
+    """Gives up on the silent node after two timeouts, but forgets the first one at any heartbeat."""
+
+    has_missed: bool = durable(False)
+    fired: bool = durable(False)
+
+    @on(Beat)
+    def hear(self):
+        return self.become(has_missed=False).send("ticker", Put())
+
+    @timeout(awaiting=lambda self: "silent")
+    def expire(self):
+        return self.become(has_missed=True, fired=self.has_missed)
+
+
+def test_the_round_of_a_lock_out_has_the_timeout_that_fires_beside_the_traffic():
+    class Forgetful(Watched):
+        def nodes(self):
+            return {**super().nodes(), "silent": Pinger()}
+
+    report = check(Forgetful(Pinger(), ForgetfulWatch()), FIRES, bound=BOUND)
+    trace = continued(report.unconfirmed_trace(report["fires"]))
+    steps = trace.steps[trace.round.first - 1 : trace.round.last]
+    assert sorted(step.action.handler for step in steps) == ["expire", "hear", "ping"]
 
 
 def test_a_promise_that_reads_the_ignored_field_stays_undecided():
