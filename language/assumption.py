@@ -49,7 +49,7 @@ def assume(*promises: Any, **at_most: int) -> Assumption:
         promises: the promises that rely on the assumption, or their names; by default all do.
         at_most: the maximum number of faults of each kind: ``losses``, ``crashes`` or another field of ``Faults``.
 
-    Raises ``UsageError`` if a kind of fault is unknown, if none is given, or if an argument has the wrong type.
+    Raises ``UsageError`` if a kind of fault is unknown, if none is given, or if an argument is invalid.
     """
     for kind in at_most:
         if kind not in FAULT_KINDS:
@@ -57,7 +57,8 @@ def assume(*promises: Any, **at_most: int) -> Assumption:
                 f"assume: there is no kind of fault '{kind}'.{did_you_mean(kind, FAULT_KINDS)} "
                 f"Known: {', '.join(FAULT_KINDS)}."
             )
-        if not isinstance(at_most[kind], (int, float)):
+        is_count = isinstance(at_most[kind], (int, float)) and at_most[kind] >= 0
+        if not is_count:
             raise UsageError(
                 f"assume: {kind} must be the maximum number of such faults, not {at_most[kind]!r}."
             )

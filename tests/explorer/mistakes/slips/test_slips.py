@@ -685,6 +685,12 @@ def test_assume_refuses_arguments_of_other_types():
         ew.assume(losses="none")
 
 
+@pytest.mark.parametrize("limit", [-1, float("nan")])
+def test_assume_refuses_a_limit_that_would_excuse_every_bug(limit):
+    with pytest.raises(UsageError, match=f"losses must be the maximum number of such faults, not {limit}"):
+        ew.assume(losses=limit)
+
+
 @pytest.mark.parametrize("search", [ew.check, ew.simulate])
 def test_a_promise_that_compares_nodes_by_identity_is_a_model_error(search):
     one_changes = ew.every_step(
