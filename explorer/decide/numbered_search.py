@@ -51,7 +51,8 @@ def decide_with_numbered_cycles(
         try:
             decision = search(numbered)
         except ModelError:
-            if rule.fired and first.search.time_limit.try_call(rule.confirms_all):
+            is_confirmed = first.search.time_limit.try_call(rule.confirms_all)
+            if rule.fired and is_confirmed:
                 raise
             return None
         fired_within = rule.fired
