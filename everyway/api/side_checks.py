@@ -24,6 +24,7 @@ from everyway.explorer.growth.probe import GrowthWatch
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language.semantics.bound import NO_BOUND
+from everyway.support.errors import ModelError
 
 from .growth_trial import GrowthNote, TrialOfGrowth
 from .report import Report, is_safety
@@ -79,6 +80,8 @@ class SideChecks:
         self._waiting = deque((faults, FIRST_WORK) for faults in budgets)
         """The budgets that are still to be searched, each with its next limit on work."""
         self._work = 0.0
+        self._error: ModelError | None = None
+        """The error of a handler that was found under fewer faults. Any violation takes precedence."""
         self.watch = GrowthWatch()
         self.violations: dict[str, Verdict] = {}
         """By claim, the violations that were found under fewer faults."""
@@ -91,7 +94,7 @@ class SideChecks:
 
     def watch_growth(self, work: float, *, has_violation: bool) -> None:
         """Probe for growth if that is due after some work. If a part grows, try fewer faults and then a bound."""
-        if not self.watch.is_due(work) or (self._needs_one_failure and self.violations):
+        if not self.watch.is_due(work) or (self._needs_one_failure and self._is_answered(self.violations)):
             return
         growth = self.watch.probe(self._check.system)
         if growth is None or has_violation:  # the search then ends soon
@@ -125,6 +128,7 @@ class SideChecks:
             bound = NO_BOUND if self.watch.growth is None else self.watch.growth.bound
             tried = try_faults(check, faults, bound, max_work, time.monotonic() - self._began)
             self._work += SETUP_WORK + tried.work
+            self._error = self._error or tried.error
             for verdict in tried.violations:
                 self.violations.setdefault(claim_of(verdict.property), verdict)
             if (
@@ -179,7 +183,7 @@ class SideChecks:
                 {*self.violations, *trial.failed_claims}
             )
         if not self.violations:
-            return False
+            return self._error is not None and (self._needs_one_failure or self.is_one_violation_enough())
         is_answered = self._is_answered({*violated, *self.violations})
         if self._needs_one_failure:
             return is_answered
@@ -193,14 +197,16 @@ class SideChecks:
 
     def _is_answered(self, violated: Collection[str]) -> bool:
         """Return whether the caller needs no further violation."""
-        return bool(violated) and (self._needs_one_failure or not _open_promises(self._check, violated))
+        if self._needs_one_failure:
+            return bool(violated) or self._error is not None
+        return bool(violated) and not _open_promises(self._check, violated)
 
     # The result.
 
     def added_to(self, report: Report) -> Report:
         """Return the report of an incomplete search with the failures and stalls that were found beside it.
 
-        Raises ``ModelError`` if the only failure is an error of the model within the tried bound.
+        Raises ``ModelError`` if the only failure is an error of the model.
         """
         trial = self._trial
         adds_failure = not self.violations or not trial.failed_claims <= self.violations.keys()
@@ -211,14 +217,19 @@ class SideChecks:
         report = self._filled(report)
         if _violated_claims(report):
             return report
+        if self._error is not None and report.outcome is Outcome.UNKNOWN:
+            raise self._error
         return evolve(report, verdicts=tuple(map(trial.with_stall, report.verdicts)))
 
     def failure(self) -> Report | None:
         """Like ``added_to``, for a search that has no report of its own. Return None if nothing has failed."""
-        if not self.violations:
-            return self._trial.failure()
-        verdicts = tuple(self.violations.values())
-        return Report(self._check, verdicts, Statistics(), is_complete=False, stopped_by=StopReason.DECIDED)
+        if verdicts := tuple(self.violations.values()):
+            return Report(
+                self._check, verdicts, Statistics(), is_complete=False, stopped_by=StopReason.DECIDED
+            )
+        if self._error is not None and not self._trial.has_failed:
+            raise self._error
+        return self._trial.failure()
 
     def _filled(self, report: Report) -> Report:
         """Fill in the undecided verdicts of a report. It omits the implicit promises that are undecided."""

@@ -7,22 +7,28 @@ another. That would be wrong: a promise may read the budgets, and a late timeout
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from typing import NamedTuple, cast
 
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance, Explored, stopping_at_work
+from everyway.explorer.engines.bounded_search import add_schedule_to_error, schedule_of_error
 from everyway.explorer.portfolio.routes import explicit_engine
-from everyway.explorer.safeguards.copies import confirm, has_reached_bound
+from everyway.explorer.safeguards.copies import UnconfirmedError, confirm, confirm_error, has_reached_bound
 from everyway.explorer.safeguards.stalls.held_timers import doubt_if_held, find_waiting_timers
 from everyway.explorer.shrinking.replayer import Replayer
 from everyway.explorer.shrinking.verdicts import with_path
 from everyway.explorer.shrinking.violations import SAFETY
-from everyway.explorer.verdict import Outcome, Verdict, Visit
+from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
+from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.language.boundary import boundary_of
 from everyway.language.faults import UNLIMITED, Faults
 from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.livelocks import LookaheadLimitError
@@ -41,6 +47,8 @@ class FaultTrial(NamedTuple):
     """The violations of the check itself."""
     work: float
     stopped_by: str = ""
+    error: ModelError | None = None
+    """An error of a handler, such as a failed ``assert``, in a run of the check itself."""
 
 
 def smaller_budgets(check: Check) -> list[Faults]:
@@ -75,8 +83,9 @@ def try_faults(
         replayed = search.time_limit.try_call(
             lambda: [replay_violation(check, verdict, smaller.system) for verdict in proposed]
         )
-    except ModelError:  # the model need not be written for these budgets
-        return FaultTrial((), max_work)
+    except ModelError as error:
+        replay = partial(_replay_error, check, schedule_of_error(error), smaller.system)
+        return FaultTrial((), max_work, error=try_until(math.inf, replay))
     if StopReason.INTERRUPT in (search.stopped_by, search.time_limit.reason):
         raise KeyboardInterrupt
     violations = [verdict for verdict in replayed or () if verdict is not None]
@@ -103,7 +112,52 @@ def replay_violation(check: Check, proposed: Verdict, origin: System) -> Verdict
     assert proposed.path is not None
     system = check.system.again()
     prop = next(prop for prop in check.properties if prop.name == proposed.property.name)
-    first = cast(World, proposed.path[0].state)
+    with suppress(LookaheadLimitError), bounded_lookahead(system):
+        path = _replay(system, prop, proposed.path, origin)
+        if path is None:
+            return None
+        verdict = with_path(system, Verdict(prop, Outcome.VIOLATED), path)
+        if has_reached_bound(system, system.applied_rules | origin.applied_rules):
+            verdict = confirm(system, verdict)
+        if _has_counterexample(verdict):
+            return evolve(verdict, is_shortest=False)
+    return None
+
+
+def _replay_error(check: Check, run: Path, origin: System) -> ModelError | None:
+    """Take the steps that led to an error in another system; return the error that a check then meets, if any."""
+    if not run:
+        return None
+    system = check.system.again()
+    boundary = boundary_of(system)
+    last = cast(World, run[-1].state)
+
+    def has_no_error(world: World) -> bool:
+        return world.states != last.states or _error_in(system, world) is None
+
+    no_error = Property("no handler fails", PropertyKind.ALWAYS, has_no_error)
+    with suppress(LookaheadLimitError, UnconfirmedError), bounded_lookahead(system):
+        path = _replay(system, no_error, run, origin)
+        if path is None or (boundary is not None and not boundary(path[-1].state)):
+            return None
+        error = _error_in(system, cast(World, path[-1].state))
+        if error is not None and add_schedule_to_error(error, system, path):
+            confirm_error(system, error)
+            return error
+    return None
+
+
+def _error_in(system: System, world: World) -> ModelError | None:
+    try:
+        list(system.steps(world))
+    except ModelError as error:
+        return error
+    return None
+
+
+def _replay(system: System, prop: Property, run: Path, origin: System) -> Path | None:
+    """Take the steps of a run from ``origin`` under the budgets of a system, until they violate a property."""
+    first = cast(World, run[0].state)
     start = next(
         world for world in system.initial() if evolve(world, left=first.left, start=first.start) == first
     )
@@ -116,14 +170,5 @@ def replay_violation(check: Check, proposed: Verdict, origin: System) -> Verdict
         return evolve(world, left=left, start=start.start)
 
     # The states only select among steps with equal actions.
-    steps = [Visit(visit.action, with_own_budgets(cast(World, visit.state))) for visit in proposed.path[1:]]
-    with suppress(LookaheadLimitError), bounded_lookahead(system):
-        path = Replayer(system, prop, origin, proposed.path).replay([Visit(None, start)], steps)
-        if path is None:
-            return None
-        verdict = with_path(system, Verdict(prop, Outcome.VIOLATED), path)
-        if has_reached_bound(system, system.applied_rules | origin.applied_rules):
-            verdict = confirm(system, verdict)
-        if _has_counterexample(verdict):
-            return evolve(verdict, is_shortest=False)
-    return None
+    steps = [Visit(visit.action, with_own_budgets(cast(World, visit.state))) for visit in run[1:]]
+    return Replayer(system, prop, origin, run).replay([Visit(None, start)], steps)

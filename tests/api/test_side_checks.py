@@ -262,6 +262,67 @@ def test_ctrl_c_in_a_smaller_check_stops_the_search_and_saves_it(at_once, monkey
     assert ew.check(TwoBugs(), premature=2, checkpoints=tmp_path, resumes=True).statistics.states == 42
 
 
+@frozen
+class Hiker(ew.Node):
+    max_falls: int
+    position: int = ew.durable(0)
+    falls: int = ew.durable(0)
+
+    @ew.choice
+    def walk(self):
+        assert self.position < 30, "too far"
+        assert self.falls <= self.max_falls
+        return self.become(position=self.position + 1)
+
+    @ew.restart
+    def get_up(self):
+        return self.become(falls=self.falls + 1)
+
+
+@frozen
+class Asserting(ew.Protocol):
+    max_falls: int = 9
+
+    def nodes(self):
+        return {"hiker": Hiker(self.max_falls)}
+
+    def promises(self):
+        return [ew.always(lambda world: world["hiker"].position >= 0, name="forwards")]
+
+
+def test_a_failed_assert_in_a_handler_is_found_under_fewer_faults(monkeypatch):
+    options = {"crashes": 9, "restarts": 9, "max_states": 40}
+    assert ew.check(Asserting(), **options).outcome is ew.Outcome.UNKNOWN
+    monkeypatch.setattr(side_checks, "MIN_STATES", 0)
+    with pytest.raises(ew.ModelError, match="too far") as failure:
+        ew.check(Asserting(), **options)
+    assert len(failure.value.run) == 30
+
+
+def test_a_failed_assert_ends_only_a_search_that_needs_one_failure():
+    check = Check.of(Asserting(), crashes=2)
+    for needs_one_failure in (False, True):
+        side = side_checks.SideChecks(check, 0, None, needs_one_failure=needs_one_failure)
+        side.keep_pace(100)
+        assert side.ends_search(is_large=True) == needs_one_failure
+        with pytest.raises(ew.ModelError, match="too far"):
+            side.failure()
+
+
+def test_a_failed_assert_does_not_replace_an_expected_violation(large):
+    steady = ew.always(lambda world: world["hiker"].falls < 2, name="steady")
+    assert assert_violated(Asserting(), steady, crashes=2, restarts=2)["steady"].length == 4
+
+
+def test_the_replay_rejects_an_error_that_the_check_does_not_reach():
+    def error_under(**budgets):
+        check = Check.of(Asserting(max_falls=0), **budgets)
+        return try_faults(check, ew.Faults(crashes=1, restarts=1), NO_BOUND, 1, 0).error
+
+    assert len(error_under(crashes=2, restarts=2).run) == 2
+    assert error_under(crashes=2) is None
+
+
 @pytest.mark.parametrize("error", [MemoryError, ZeroDivisionError])
 def test_a_smaller_check_that_fails_leaves_the_search_alone(at_once, error):
     @ew.always
