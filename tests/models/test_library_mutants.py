@@ -20,7 +20,7 @@ PLANS = {plan.model: plan for plan in (runpy.run_path(str(file))["PLAN"] for fil
 
 @pytest.mark.parametrize("name", PLANS)
 def test_each_reason_is_for_a_mutant_that_exists(name):
-    assert set(PLANS[name].survivors) <= set(PLANS[name].labels)
+    assert {*PLANS[name].survivors, *PLANS[name].directed} <= set(PLANS[name].labels)
 
 
 @pytest.mark.sampled(6)
@@ -30,6 +30,17 @@ def test_a_mutant_is_rejected_unless_a_reason_is_on_file(name, label):
     result = PLANS[name].result(label)
     expected = ("survived", "undecided") if label in PLANS[name].survivors else ("violated", "refused")
     assert result.outcome in expected, result.detail
+
+
+@pytest.mark.sampled(2)
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "label"), [(name, label) for name in PLANS for label in PLANS[name].directed]
+)
+def test_a_directed_run_is_a_violation_of_the_mutant_only(name, label):
+    run = PLANS[name].directed[label]
+    assert PLANS[name].result(label).violated == (run.promise,)
+    assert not run.is_violation_of(model(name))
 
 
 @pytest.mark.campaign

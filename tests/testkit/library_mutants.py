@@ -11,9 +11,10 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from everyway import EverywayError, Outcome
+from everyway.explorer import Check
 from everyway.models.catalogue import model
 
-from .library_copies import decorator_names, imported_copy, is_handler, syntax_trees
+from .library_copies import Case, decorator_names, imported_copy, is_handler, syntax_trees
 
 GROWTH_FACTOR, EXTRA_STATES = 5, 2_000
 """The search of a mutant ends at this multiple of the original's states, plus this number."""
@@ -29,6 +30,35 @@ class Result:
 
 
 @dataclass
+class DirectedRun:
+    """A run that violates an invariant at a size that is too large for a search."""
+
+    promise: str
+    case: Case
+    steps: str
+    """Separated by commas: a node, its handler, and the sender if it handles a message."""
+
+    def is_violation_of(self, kind):
+        """Return whether some run of a model takes these steps, and ends in a violation of this default promise."""
+        check = Check.of(kind, **self.case.options)
+        (promise,) = [one for one in check.properties if one.name == self.promise]
+        worlds = set(check.system.initial())
+        for step in self.steps.split(","):
+            worlds = {
+                after
+                for world in worlds
+                for action, after in check.system.steps(world)
+                if _words_of(action) == step.split()
+            }
+        return any(promise.predicate(world) is not True for world in worlds)
+
+
+def _words_of(action):
+    words = [action.node, action.handler]
+    return [*words, action.envelope.sender] if action.envelope else words
+
+
+@dataclass
 class Plan:
     """How the mutants of one model are made and checked."""
 
@@ -39,6 +69,8 @@ class Plan:
     """The checks, cheapest first. In each, only the promises count that the unedited model keeps."""
     survivors: dict = field(default_factory=dict)
     """For the label of each mutant that is neither violated nor refused, why that is right."""
+    directed: dict = field(default_factory=dict)
+    """For the label of each mutant whose bug needs a larger size than the cases have, a ``DirectedRun``."""
     broken_by: dict = field(default_factory=dict)
     """For a default promise that no mutant violates in its first failing case, a ``Case`` with a variant that does."""
     unbroken: dict = field(default_factory=dict)
@@ -56,7 +88,13 @@ class Plan:
             tree, old, new = self._edits(trees)[label]
             _replace(tree, old, new)
             with imported_copy(self.model, trees) as mutant:
-                self._results[label] = self._judge(mutant)
+                run = self.directed.get(label)
+                if run and run.is_violation_of(mutant):
+                    self._results[label] = Result(
+                        "violated", f"{run.promise} with {run.case}", (run.promise,)
+                    )
+                else:
+                    self._results[label] = self._judge(mutant)
         return self._results[label]
 
     def promises_that_no_mutant_violates(self):

@@ -1,5 +1,33 @@
 from testkit.library_copies import Case
-from testkit.library_mutants import Plan
+from testkit.library_mutants import DirectedRun, Plan
+
+
+def elect(candidate, *voters):
+    votes = [f"{voter} vote {candidate}, {candidate} count_vote {voter}" for voter in voters]
+    return ", ".join([f"{candidate} stand_for_election", *votes])
+
+
+OLD_APPEND = f"""
+    {elect("S1", "S2")}, S1 take_command, S1 take_command, S2 append S1, S1 note_success S2, S2 append S1,
+    {elect("S2", "S3")}
+"""
+OLD_ACKNOWLEDGEMENT = f"""
+    {elect("S1", "S2", "S3")}, S1 take_command, S1 take_command, S2 append S1,
+    {elect("S3", "S4", "S5")}, S3 take_command, S1 append S3, S4 append S3,
+    {elect("S1", "S4", "S5")}, S1 take_command, S4 append S1, S1 note_success S4, S1 note_success S2, S3 vote S1,
+    {elect("S3", "S2", "S5")}
+"""
+REPEATED_REJECTION = f"""
+    {elect("S1", "S2")}, S1 take_command, S2 append S1, S1 note_success S2,
+    {elect("S2", "S3")}, S2 take_command, S3 append S2, S2 note_failure S3, S2 note_failure S3, S3 append S2,
+    {elect("S3", "S1")}
+"""
+FIGURE_8 = f"""
+    {elect("S1", "S2")}, S1 take_command,
+    {elect("S2", "S3")}, S2 take_command, S1 vote S2,
+    {elect("S1", "S3")}, S3 append S1, S1 note_failure S3, S3 append S1, S1 note_success S3, S2 vote S1,
+    {elect("S2", "S3")}
+"""
 
 PLAN = Plan(
     "raft",
@@ -12,6 +40,20 @@ PLAN = Plan(
         Case(servers=2, entries=0, refusals=True),
         Case(servers=2, bystanders=1, terms=1, heartbeats=1, network="bag", losses=1),
     ],
+    directed={
+        "Server.merged: guard not self.has(index, entry.term)": DirectedRun(
+            "leader completeness", Case(entries=2), OLD_APPEND
+        ),
+        "Server.note_success: guard answer.term != self.term": DirectedRun(
+            "leader completeness", Case(servers=5, terms=4, entries=2), OLD_ACKNOWLEDGEMENT
+        ),
+        "Server.note_failure: guard answer.index == one.next - 1 > one.match": DirectedRun(
+            "leader completeness", Case(terms=3, entries=2), REPEATED_REJECTION
+        ),
+        "Server.commit_what_is_stored: guard self.may_commit(self.log[index - 1])": DirectedRun(
+            "leader completeness", Case(terms=4), FIGURE_8
+        ),
+    },
     survivors={
         "Server.vote: guard server != self": "The further step changes nothing.",
         "Server.vote: guard self.refuses": "Replies to an outdated term are optional.",
@@ -28,10 +70,6 @@ PLAN = Plan(
         "Server.append: guard server.state is State.CANDIDATE": "Any other receiver is a follower already.",
         "Server.append: guard self.refuses": "Replies to an outdated term are optional.",
         "Server.append: send refusal": "Replies to an outdated term are optional.",
-        "Server.merged: guard not self.has(index, entry.term)": "It breaks leader completeness with 2 entries.",
-        "Server.note_success: guard answer.term != self.term": (
-            "A bug needs a server that leads twice, and so 3 terms or more."
-        ),
         "Server.note_success: guard leader.commit > self.commit": "A further append is harmless.",
         "Server.note_success: guard match < len(self.log)": "A further append is harmless.",
         "Server.note_success: guard leader != self": "A further append is harmless.",
@@ -40,12 +78,6 @@ PLAN = Plan(
         ),
         "Server.note_failure: guard answer.term != self.term": (
             "An old rejection only makes the leader send more entries."
-        ),
-        "Server.note_failure: guard answer.index == one.next - 1 > one.match": (
-            "Repeated rejections lower the index without end, so the search gives no pass."
-        ),
-        "Server.commit_what_is_stored: guard self.may_commit(self.log[index - 1])": (
-            "This is the variant commit-old-terms, whose bug needs 4 terms."
         ),
     },
     broken_by={
