@@ -9,7 +9,7 @@ from attrs import asdict, fields_dict, frozen
 from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.resolvers.unused_names import declared_unused
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.invariants.machinery.state_constraint import constraint_of
 from everyway.invariants.machinery.unused import unused_promises
@@ -371,6 +371,8 @@ def constraint_assumptions(system: TransitionSystem, verdicts: Iterable[Verdict]
 
 
 def _may_need_constraint(verdict: Verdict) -> bool:
+    if verdict.property.kind is PropertyKind.NO_DEADLOCK and verdict.undecided_by is UndecidedBy.DEPTH:
+        return True  # this is a pass for ``up_to_depth``
     is_constrained = verdict.property.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
     # The constraint also applies to the runs that are followed beyond a boundary, which the engine has not seen.
     is_cleared = verdict.holds_without_constraint and not verdict.rests_on_boundary

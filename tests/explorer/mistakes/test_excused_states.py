@@ -78,6 +78,15 @@ def test_a_pass_is_cleared_exactly_if_the_model_passes_without_its_constraint(en
     assert seen == {(name, value) for name in ("can finish", "no deadlock") for value in (True, False)}
 
 
+def test_a_pass_up_to_a_depth_states_the_assumption():
+    class Long(Constrained):
+        edges = ((1, 2), (3, 3), (2, 2), (4, 4), (5, 5), (5, 5))
+
+    report = assert_holds(Long(), "no deadlock", up_to_depth=2)
+    assert not report.is_complete
+    assert excuses(report) == [TEXT]
+
+
 def test_each_route_states_the_assumption_once_and_raises_no_warning():
     with warnings.catch_warnings(action="error"):
         assert excuses(assert_holds(Constrained(), strict=True)) == [TEXT]
