@@ -692,7 +692,7 @@ def calls(event: Event) -> Iterator[Invoked | Returned | Gone]:
     call = begun_call(event, before, after)
     if before.question and (call or not after.question):
         match event.message:
-            case Got(version=version):
+            case Got(version=version) if not will_retry(before, after):
                 yield Returned(after.id, version)
             case Stored():
                 yield Returned(after.id)
@@ -716,12 +716,17 @@ def begun_call(event: Event, before: Client, after: Client) -> Call | None:
     return None
 
 
+def will_retry(before: Client, after: Client) -> bool:
+    """Return whether a step counts the client's current operation as still to do."""
+    return after.reads_left > before.reads_left or after.writes_left > before.writes_left
+
+
 def abandoning_clients(event: Event) -> Iterator[NodeId]:
-    """Yield a client that drops its request, unless it crashes or counts the operation as still to do."""
+    """Yield a client that drops its request, unless it crashes or will retry."""
     before, after = event.before, event.after
     if isinstance(before, Client) and isinstance(after, Client) and not event.action.resets_node:
-        will_retry = after.reads_left > before.reads_left or after.writes_left > before.writes_left
-        if not will_retry and Gone(after.id) in calls(event):
+        has_given_up = Gone(after.id) in calls(event)
+        if has_given_up and not will_retry(before, after):
             yield after.id
 
 

@@ -167,7 +167,7 @@ def the_greatest_leads(world: World) -> Any:
     return True
 
 
-@needs(ScopeNote(lambda _: "", beside_tick="while it has an election left"))
+@needs(ScopeNote(beside_tick="while it has an election left"))
 def successor_has_an_election(world: World) -> bool:
     """The highest live process has an election left."""
     live = list(world.live(Process))

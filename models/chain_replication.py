@@ -359,13 +359,18 @@ class Reader(Client):
 # Properties.
 
 
+def is_busy(client: Client) -> bool:
+    """Return whether a client is waiting, or is in a phase that an edit has added, such as a pause before a retry."""
+    return client.phase not in (Phase.IDLE, Phase.DONE)
+
+
 def calls(event: Event) -> Iterator[Happening]:
     """Yield the invocations and responses that a step adds to the history."""
     before, after, client = event.before, event.after, event.node
     if client is None or not isinstance(before, Client) or not isinstance(after, Client):
         return
     if event.action.resets_node:
-        if after.phase is not Phase.WAITING:  # an operation that is recorded on disk goes on
+        if not is_busy(after):  # an operation that is recorded on disk goes on
             yield Gone(client)
         return
     begins = begins_operation(event, before, after)
@@ -375,13 +380,13 @@ def calls(event: Event) -> Iterator[Happening]:
         yield Invoked(
             Call(client, "write", after.value) if isinstance(after, Writer) else Call(client, "read")
         )
-    if after.phase is Phase.DONE and (begins or before.phase is Phase.WAITING):
+    if after.phase is Phase.DONE and (begins or is_busy(before)):
         yield Returned(client, after.saw if isinstance(after, Reader) else None)
 
 
 def begins_operation(event: Event, before: Client, after: Client) -> bool:
     """Return whether a step begins an operation. A repeated request begins none."""
-    if before.phase is Phase.WAITING:
+    if is_busy(before):
         return False
     if not event.action.wrote:  # a crash has undone the change, but a write may have left
         return before.phase is Phase.IDLE and any(isinstance(one.message, Write) for one in event.action.sent)
@@ -413,9 +418,7 @@ def somebody_asked(world: World) -> bool:
 
 def is_waiting(world: World, client: Client) -> bool:
     """Return whether a client has an unanswered request, even one that it has dropped."""
-    return client.phase is Phase.WAITING or (
-        client.phase is Phase.IDLE and has_pending_call(world, client.id)
-    )
+    return is_busy(client) or (client.phase is Phase.IDLE and has_pending_call(world, client.id))
 
 
 def everybody_is_answered(world: World) -> Any:

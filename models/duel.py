@@ -187,6 +187,8 @@ def promises_are_kept(before: World, action: Action, after: World) -> bool | str
     promised = LAST_PROMISE.of(before).proposer
     for envelope in action.sent:
         if isinstance(envelope.message, Accepted) and envelope.to != promised:
+            if any(acceptor.accepted == envelope.to for acceptor in before.nodes(Acceptor)):
+                continue  # it repeats an earlier acknowledgement
             return f"{envelope.sender} accepts from {envelope.to}, but has promised {promised or 'nobody'}"
     return True
 

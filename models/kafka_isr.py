@@ -331,7 +331,7 @@ def everything_is_acknowledged(world: World) -> bool:
     return all(broker.watermark == broker.records for broker in brokers)
 
 
-@needs(ScopeNote(lambda _: "", beside_tick="before the first request"))
+@needs(ScopeNote(beside_tick="before the first request"))
 def nothing_is_requested(world: World) -> bool:
     """The controller and a broker are up and connected, and no live node has acted or restarted yet.
 

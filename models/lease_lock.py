@@ -213,6 +213,14 @@ def applied_writes(event: Event) -> Iterator[tuple[NodeId, int | None]]:
             yield reply.to, tokens.get(reply.to)
 
 
+def changes_added_field(event: Event) -> bool:
+    """Return whether a step changes a field of the storage other than ``seen``."""
+    before, after = event.before, event.after
+    if not (isinstance(before, Storage) and isinstance(after, Storage)):
+        return False
+    return evolve(after, seen=before.seen) != before
+
+
 @frozen
 class InOrder(Observer):
     """Records the order of grants, and detects a write that is applied out of that order."""
@@ -223,6 +231,8 @@ class InOrder(Observer):
     """The index of the latest grant whose write was applied."""
     stale: NodeId | None = None
     """The client whose write was applied after that of a later holder."""
+    remembered: frozenset[tuple[NodeId, int | None]] = frozenset()
+    """The client and token of each write that has changed more than ``Storage.seen``, as in an edited storage."""
 
     def observe(self, event: Event) -> InOrder:
         order = self
@@ -232,7 +242,11 @@ class InOrder(Observer):
                 if grant not in order.granted:
                     order = evolve(order, granted=(*order.granted, grant))
         for client, token in applied_writes(event):
+            if (client, token) in self.remembered and event.after == event.before:
+                continue  # applying this write changes the storage, so this step only confirms it again
             order = order.landed(client, token)
+            if changes_added_field(event):
+                order = evolve(order, remembered=order.remembered | {(client, token)})
         return order
 
     def landed(self, client: NodeId, token: int | None) -> InOrder:

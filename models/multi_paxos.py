@@ -214,8 +214,10 @@ def acceptances(event: Event) -> Iterator[tuple[NodeId, int, int, str]]:
         for slot, proposal in enumerate(after.accepted):
             if proposal and proposal != before.accepted[slot]:
                 yield after.id, slot, *proposal
-    elif isinstance(request, Accept) and any(isinstance(one.message, Accepted) for one in event.action.sent):
-        yield after.id, request.slot, request.ballot, request.command
+    elif isinstance(request, Accept):
+        replies = [one.message for one in event.action.sent if isinstance(one.message, Accepted)]
+        if any(reply.ballot == request.ballot for reply in replies):  # another ballot is a rejection
+            yield after.id, request.slot, request.ballot, request.command
 
 
 def small_quorums(event: Event) -> Iterator[int]:
@@ -332,7 +334,7 @@ def a_command_is_replaced(world: World) -> bool | str:
     return "no command is replaced; if phase 1 waits for all acceptors by design, remove this promise"
 
 
-@needs(ScopeNote(lambda _: "", beside_tick="while the last ballot is unused"))
+@needs(ScopeNote(beside_tick="while the last ballot is unused"))
 def last_ballot_is_unused(world: World) -> bool:
     """The highest ballot is still unused, and its leader is up."""
     last = max(world.nodes(Leader), key=lambda leader: leader.ballot)

@@ -18,7 +18,8 @@ from typing import Any, ClassVar
 from attrs import evolve, frozen
 
 from everyway.invariants import Property, always, broken, delivery, possible
-from everyway.invariants.machinery.attribute_fields import has_durable_field
+from everyway.invariants.machinery.attribute_fields import durable_fields
+from everyway.invariants.machinery.cold_restart import can_recover
 from everyway.language import (
     LATER,
     REMOVED,
@@ -239,34 +240,48 @@ def consumer(world: World) -> Consumer:
     return world.nodes(Consumer)[0]
 
 
+def stored_orders(world: World) -> frozenset[int]:
+    """Return the orders that are in the outbox or in the broker's queue, or are processed."""
+    queued = {order for broker in world.nodes(Broker) for order in broker.queue}
+    return producer(world).outbox | queued | {*consumer(world).effects}
+
+
+def has_added_storage(world: World) -> bool:
+    """Return whether an edit has added a durable field, such as an inbox."""
+    known = ((Producer, ("rows", "outbox", "deleted")), (Broker, ("queue",)), (Consumer, ("effects",)))
+    return any(
+        not any(isinstance(node, kind) and name in names for kind, names in known)
+        for node in world.nodes()
+        for name in durable_fields(type(node))
+    )
+
+
+def is_stored_elsewhere(world: World, order: int) -> bool:
+    """Return whether the nodes can recover an order from added durable fields after all of them restart."""
+    if not has_added_storage(world):
+        return False
+    idle = evolve(producer(world), sending=(0,) * len(producer(world).sending))
+    others = [node for node in world.nodes() if node.id != idle.id]
+    return can_recover([idle, *others], lambda later: order in stored_orders(later))
+
+
 @always
 def row_iff_message(world: World) -> Any:
     """An order is committed if and only if its message was written."""
     made = producer(world)
     for order in sorted(made.rows ^ (made.outbox | made.deleted)):
-        what = (
-            "was committed without a message" if order in made.rows else "has a message but was not committed"
-        )
-        return broken(f"order {order} {what}", made)
+        if order not in made.rows:
+            return broken(f"order {order} has a message but was not committed", made)
+        if not is_stored_elsewhere(world, order):
+            return broken(f"order {order} was committed without a message", made)
     return True
-
-
-def stored_orders(node: Any) -> frozenset[int]:
-    """Return the orders that a consumer has on disk. An edited one may make ``taken`` durable, or add an ``inbox``."""
-    stored = frozenset(node.effects)
-    if has_durable_field(type(node), "taken"):
-        stored |= {node.taken}
-    if has_durable_field(type(node), "inbox"):
-        stored |= {node.inbox} if isinstance(node.inbox, int | None) else {*node.inbox}
-    return stored
 
 
 @always
 def no_loss(world: World) -> Any:
-    """Every committed order is in the outbox, the broker's queue or the consumer's durable inbox, or is processed."""
-    kept = producer(world).outbox | stored_orders(consumer(world))
-    kept |= {order for broker in world.nodes(Broker) for order in broker.queue}
-    lost = sorted(producer(world).rows - kept)
+    """Every committed order is in the outbox, the broker's queue or another durable buffer, or is processed."""
+    missing = producer(world).rows - stored_orders(world)
+    lost = sorted(order for order in missing if not is_stored_elsewhere(world, order))
     return not lost or f"the message of order {lost[0]} is lost"
 
 

@@ -208,7 +208,7 @@ can_elect = evolve(
 )
 
 
-@needs(ScopeNote(lambda _: "", beside_tick="while logs have room"))
+@needs(ScopeNote(beside_tick="while logs have room"))
 def logs_have_room(world: World) -> bool:
     """There is room for another entry in every log."""
     return all(len(one.log) < one.most_entries for one in world.nodes(Server))
@@ -276,7 +276,7 @@ def the_leader_is_kept(world: World) -> Any:
     return True
 
 
-@needs(ScopeNote(lambda _: "", beside_tick="once the last term has a leader"))
+@needs(ScopeNote(beside_tick="once the last term has a leader"))
 def elections_are_over(world: World) -> bool:
     """There is a leader, and no server can start a later term."""
     servers = world.nodes(Server)

@@ -146,7 +146,7 @@ def can_read(world: World) -> bool | str:
     return bool(world.observer("reads").finished) or "no read can be answered any more"
 
 
-@needs(ScopeNote(lambda _: "", beside_tick="after a commit, with all reachable"))
+@needs(ScopeNote(beside_tick="after a commit, with all reachable"))
 def leader_is_established(world: World) -> bool:
     """All servers are connected and in one term, whose leader has committed an entry of it and has had no read."""
     if world.is_partitioned or world.cut_links:

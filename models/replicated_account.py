@@ -138,7 +138,7 @@ def booked_amount(event: Event, before: Replica, after: Replica) -> int:
         return change or 1  # the client has paid, even if the replica books nothing
     if before.waits and not after.waits:
         return -1 if isinstance(event.message, Granted) else change
-    announces = event.message is None and bool(event.action.sent)
+    announces = event.message is None and any(isinstance(one.message, Booked) for one in event.action.sent)
     return change if announces or after.withdrawals < before.withdrawals else 0
 
 

@@ -283,9 +283,18 @@ def one_committer(world: World) -> Any:
     return len(able) <= 1 or broken("leaders on two sides of the partition can commit", list(able.values()))
 
 
-@always(when=has_settled)
+def last_partition_has_settled(world: World) -> bool:
+    """The network is partitioned for the last time, and all live nodes have detected that."""
+    network = wiring(world)
+    return not network.cuts_left and len(network.pieces) > 1 and has_settled(world)
+
+
+@recoverable(when=last_partition_has_settled, repairs=False)
 def majority_serves(world: World) -> Any:
-    """Once all nodes have detected the partition, a side with a majority has a leader."""
+    """A side with a majority can get a leader without waiting for the partition to heal."""
+    # Only the last partition is judged, because a later one could give another majority a leader.
+    if not last_partition_has_settled(world):
+        return "the majority had no leader during the partition"
     for view in wiring(world).views:
         is_majority = 2 * len(view) > len(wiring(world).nodes)
         if is_majority and not any(leader.id in view for leader in leaders(world)):
@@ -370,9 +379,9 @@ class SplitBrain(Protocol):
         return {**members, "net": self.wiring_class(names, self.heal, self.cuts, frozenset([everybody]))}
 
     def promises(self) -> Iterable[Property]:
-        promised: list[Property] = [smaller_stops, one_committer, majority_serves]
+        promised: list[Property] = [smaller_stops, one_committer]
         if self.cuts and self.members > 2:
-            promised.append(a_piece_goes_on)
+            promised += [majority_serves, a_piece_goes_on]
         return [*promised, heal_recovers] if self.heal else promised
 
     def extra_promises(self) -> Iterable[Property]:

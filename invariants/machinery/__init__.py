@@ -6,4 +6,5 @@
 ``state_constraint.py`` restricts promises to a model's bounds, and ``unused.py`` finds promises that nothing uses.
 ``ever_seen.py`` has the history variable that the invariant modules share.
 ``message_reads.py`` finds out which messages in flight a promise reads.
+``cold_restart.py`` finds out what nodes can recover from their durable fields.
 """

@@ -21,9 +21,11 @@ def is_constant(node: Node, name: str) -> bool:
     return _fields_read(node, name) <= constants
 
 
-def has_durable_field(kind: type[Node], name: str) -> bool:
-    """Return whether a class of nodes has a field of this name that is declared durable."""
-    return any(field.name == name and survives(field) for field in attrs.fields(kind))
+def durable_fields(kind: type[Node]) -> tuple[str, ...]:
+    """Return the names of the fields that a class of nodes declares as durable."""
+    return tuple(
+        field.name for field in attrs.fields(kind) if survives(field) and not is_managed_field(field)
+    )
 
 
 def may_be_volatile(node: Node, name: str) -> bool:

@@ -155,7 +155,7 @@ def describe_others(nodes: list[str], treatment: str, attribute: str) -> str:
 class ScopeNote:
     """A line for the scope of a report, which says what a promise leaves out."""
 
-    describe: Callable[[Collection[Node]], str]
+    describe: Callable[[Collection[Node]], str] = lambda nodes: ""
     """Returns the line, or "", given the initial nodes."""
     beside_tick: str = ""
     """What was checked, in a few words, if the promise's name alone would claim more."""

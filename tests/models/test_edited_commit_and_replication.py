@@ -1,13 +1,9 @@
 """The promises of the commit and replication models reject wrong edits of a copy, and accept right ones."""
 
-import ast
-
 import pytest
-from testkit.library_copies import Case, imported_copy, syntax_trees
+from testkit.library_copies import Case, edited
 
 from everyway import ModelError, Outcome
-from everyway.explorer.resolvers.library_copies import source_files
-from everyway.models.catalogue import model
 
 RESTART = {"crashes": 1, "restarts": 1}
 SMALL_CAP = {"replicas": 2, "reads": 1}
@@ -29,13 +25,8 @@ def sending_first(step):
 
 
 def failures(name, case, *edits, promises=None, max_states=20_000):
-    """Return the outcomes of the promises that do not hold after some replacements in a model's main file."""
-    file = source_files(model(name))[0]
-    source = file.read_text(encoding="utf-8")
-    for old, new in edits:
-        assert old in source
-        source = source.replace(old, new, 1)
-    with imported_copy(name, syntax_trees(name) | {file.stem: ast.parse(source)}) as copy:
+    """Return the outcomes of the promises that do not hold after some replacements in a model's source."""
+    with edited(name, dict(edits)) as copy:
         outcomes, _ = case.search(copy, promises, max_states=max_states)
     return {promise: outcome for promise, outcome in outcomes.items() if outcome is not Outcome.HOLDS}
 
@@ -54,6 +45,18 @@ INBOX = (
         "is_done=False).send(self.broker, Acknowledge(self.taken))",
         "is_done=False, inbox=self.inbox - {self.taken})",
     ),
+)
+BROKER_BUFFER = (
+    ("is_out: bool =", "current: int = durable(0)\n    is_out: bool ="),
+    ("self.queue and not self.is_out", "self.queue and not self.current"),
+    ("become(is_out=True)", "become(current=self.queue[0], queue=self.queue[1:])"),
+    ("self.is_out and self.queue[0] ==", "self.current =="),
+    ("queue=self.queue[1:], is_out=False", "current=0"),
+)
+REDELIVERY = "if self.is_out:\n            return self.send(self.consumer, Deliver(self.queue[0]))"
+BUFFER_REDELIVERY = (
+    REDELIVERY,
+    "if self.current:\n            return self.send(self.consumer, Deliver(self.current))",
 )
 
 WRONG_EDITS = {
@@ -169,6 +172,14 @@ WRONG_EDITS = {
         ("taken: int =", "inbox: frozenset = volatile(frozenset())\n    taken: int ="),
         *INBOX,
     ),
+    "outbox: a buffer that is never sent again": (["no loss"], Case(orders=1), *BROKER_BUFFER),
+    "outbox: only a record of the order is on disk": (
+        ["no loss"],
+        Case(orders=1),
+        ("taken: int =", "last: int = durable(0)\n    taken: int ="),
+        EARLY_ACKNOWLEDGEMENT,
+        ("(taken=deliver.order)", "(taken=deliver.order, last=deliver.order)"),
+    ),
     "saga: it never gives up": (
         ["ends"],
         Case(steps=2),
@@ -230,6 +241,60 @@ RIGHT_EDITS = {
         added_choice("def at_least", "self.reads_left and not self.question", "self.become(reads_left=0)"),
     ),
     "replicated-account: larger deposits": (Case(), ("book(+1)", "book(+2)")),
+    "replicated-account: bookings are buffered and acknowledged": (
+        Case(),
+        ("waits: bool =", "buffer: int = durable(0)\n    waits: bool ="),
+        ("become(balance=self.balance + message.amount)", "become(buffer=self.buffer + message.amount)"),
+        added_choice(
+            "def book",
+            "self.buffer",
+            "self.become(balance=self.balance + self.buffer, buffer=0).send(self.others, Granted())",
+        ),
+        ("@on(Booked)", "@on(Granted)\n    def ignore(self):\n        return self.stay()\n\n    @on(Booked)"),
+    ),
+    "cap: the write is queued": (
+        Case(**SMALL_CAP),
+        ('IDLE = "idle"', 'IDLE = "idle"\n    QUEUED = "queued"'),
+        ("if self.is_primary and self.may_ask:", "if self.phase is Phase.QUEUED:"),
+        added_choice("def begun", "self.is_primary and self.may_ask", "self.become(phase=Phase.QUEUED)"),
+    ),
+    "chain-replication: the write is queued": (
+        Case(**SMALL_CHAIN),
+        ('IDLE = "idle"', 'IDLE = "idle"\n    QUEUED = "queued"'),
+        ("Phase.WAITING).send(self.addressee(self.chain), self.request)", "Phase.QUEUED)"),
+        added_choice(
+            "@on(Written)",
+            "self.phase is Phase.QUEUED",
+            "self.become(phase=Phase.WAITING).send(self.chain[0], self.request)",
+        ),
+    ),
+    "session-store: the client rejects an old version once": (
+        Case(**ONE_SESSION),
+        ("met: int =", "is_strict: bool = durable(False)\n    met: int ="),
+        ("return self.met", "return self.met if self.is_strict else 0"),
+        (
+            "return self.become(question=0, met=max(self.met, message.version))",
+            "if message.version < self.met:\n"
+            "                return self.become(question=0, reads_left=self.reads_left + 1, is_strict=True)\n"
+            "            return self.become(question=0, met=message.version)",
+        ),
+    ),
+    "outbox: the broker has a buffer": (Case(orders=1, **RESTART), *BROKER_BUFFER, BUFFER_REDELIVERY),
+    "outbox: the broker sends its buffer after a restart": (
+        Case(orders=1),
+        *BROKER_BUFFER,
+        BUFFER_REDELIVERY,
+        ("from attrs", "from everyway import restart\nfrom attrs"),
+        ('@timeout(awaiting="consumer")', "@restart"),
+    ),
+    "outbox: the producer has a buffer": (
+        Case(orders=1, **RESTART),
+        ("rows: frozenset", "staged: int = durable(0)\n    rows: frozenset"),
+        ("outbox=self.outbox | {order})", "staged=order)"),
+        added_choice(
+            "def publish(", "self.staged", "self.become(outbox=self.outbox | {self.staged}, staged=0)"
+        ),
+    ),
     "outbox: the taken order is on disk": (
         Case(orders=1, **RESTART),
         ("taken: int = volatile", "taken: int = durable"),

@@ -1,12 +1,9 @@
 """The promises of the consensus, election and lock models reject wrong edits, and accept right ones."""
 
-import ast
-
 import pytest
-from testkit.library_copies import Case, imported_copy
+from testkit.library_copies import Case, edited
 
 from everyway import Outcome, check
-from everyway.explorer.resolvers.library_copies import source_files
 from everyway.models.catalogue import model
 
 CASES = {
@@ -34,6 +31,11 @@ KEEPS_FIRST_COMMAND = {"!= taken:": "!= taken and (self.accepted[accept.slot] or
 ONE_PROMISE = {"len(promises) < self.quorum": "len(promises) < 1"}
 ONE_VOTE = {"in votes) >= self.quorum": "in votes) >= 1"}
 ALL_VOTES = {"in votes) >= self.quorum": "in votes) >= len(self.acceptors)"}
+REMEMBERS_WRITES = {
+    "    seen: int =": "    applied: tuple = durable(())\n    seen: int =",
+    "become(seen=": "become(applied=(*self.applied, write.token), seen=",
+}
+CONFIRM_AGAIN = "if write.token in self.applied:\n            return self.send(client, Written())\n        "
 PRE_CANDIDATE = {
     '    LEADER = "leader"\n': '    LEADER = "leader"\n    PRE_CANDIDATE = "pre-candidate"\n',
     "            return self.candidacy(min(terms))": (
@@ -42,15 +44,6 @@ PRE_CANDIDATE = {
         "            return self.candidacy(min(terms))"
     ),
 }
-
-
-def edited(name, edits):
-    """Return a context that yields a copy of a model, with the first occurrence of each text replaced."""
-    sources = {file.stem: file.read_text(encoding="utf-8") for file in source_files(model(name))}
-    for old, new in edits.items():
-        (module,) = [module for module in sources if old in sources[module]]
-        sources[module] = sources[module].replace(old, new, 1)
-    return imported_copy(name, {module: ast.parse(source) for module, source in sources.items()})
 
 
 def wrong(name, mistake, promise, edits, case=None):
@@ -109,6 +102,19 @@ WRONG = [
     ),
     wrong("lease-lock", "has no fencing", "no stale write", {FENCING: "if True:"}),
     wrong("lease-lock", "is off by one", "no stale write", {FENCING: "if write.token >= self.seen - 1:"}),
+    wrong(
+        "lease-lock",
+        "applies a repeated write",
+        "no stale write",
+        REMEMBERS_WRITES | {FENCING: "if write.token in self.applied or self.accepts(write):"},
+        Case(clients=2, duplicates=1),
+    ),
+    wrong(
+        "lease-lock",
+        "only deduplicates",
+        "no stale write",
+        REMEMBERS_WRITES | {FENCING: f"{CONFIRM_AGAIN}if True:"},
+    ),
     wrong("lease-lock", "sends no token", "no stale write", {"Write(self.token)": "Write(0)"}),
     wrong(
         "lease-lock",
@@ -245,6 +251,43 @@ RIGHT = [
         "paxos", "has a smaller quorum in phase 1", {"acceptor_names), self.quorum)": "acceptor_names), 1)"}
     ),
     right("paxos", "has a smaller quorum in phase 2", {"learner_class(self.quorum)": "learner_class(1)"}),
+    right(
+        "lease-lock",
+        "confirms a repeated write",
+        REMEMBERS_WRITES | {FENCING: CONFIRM_AGAIN + FENCING},
+        Case(clients=2, duplicates=1),
+    ),
+    right(
+        "multi-paxos",
+        "rejects with its own ballot",
+        {
+            ACKNOWLEDGE: f"{ACKNOWLEDGE}        return self.send(leader, Accepted(self.promised, accept.slot))\n",
+            "if votes != self.votes:": "if votes != self.votes and accepted.ballot == self.ballot:",
+        },
+        Case(acceptors=1, slots=1),
+    ),
+    right(
+        "paxos",
+        "announces its proposal again",
+        {
+            TAKE: f"{TAKE}        if self.accepted:\n"
+            "            return self.send(self.learners, Accepted(self.accepted))\n"
+        },
+        Case(acceptors=1),
+    ),
+    right(
+        "split-brain",
+        "waits before it leads",
+        {
+            "return Role.LEADS if self.id == min(view) else Role.FOLLOWS": (
+                "return Role.FOLLOWS\n\n"
+                "    @choice\n"
+                "    def lead(self):\n"
+                "        if self.state is Role.FOLLOWS and self.id == min(self.view):\n"
+                "            return self.become(state=Role.LEADS)"
+            )
+        },
+    ),
     right("raft", "has pre-candidates", PRE_CANDIDATE),
 ]
 
@@ -273,6 +316,14 @@ def test_a_right_edit_keeps_all_promises(name, edits, case):
     with edited(name, edits) as copy:
         outcomes, _ = case.search(copy)
     assert outcomes == dict.fromkeys(outcomes, Outcome.HOLDS)
+
+
+def test_the_acceptor_of_the_duel_may_repeat_an_acknowledgement():
+    with edited(
+        "duel", {"self.promised != proposer": "proposer not in (self.promised, self.accepted)"}
+    ) as copy:
+        outcomes, _ = Case(network="set").search(copy, ["promises are kept"])
+    assert outcomes == {"promises are kept": Outcome.HOLDS}
 
 
 @pytest.mark.slow

@@ -42,6 +42,15 @@ def imported_copy(name, trees):
                 del sys.modules[module]
 
 
+def edited(name, edits):
+    """Return a context that yields a copy of a model, with the first occurrence of each text replaced."""
+    sources = {file.stem: file.read_text(encoding="utf-8") for file in source_files(model(name))}
+    for old, new in edits.items():
+        module, *_ = [module for module in sources if old in sources[module]]
+        sources[module] = sources[module].replace(old, new, 1)
+    return imported_copy(name, {module: ast.parse(source) for module, source in sources.items()})
+
+
 class Case:
     """One check of a model: extra promises by name, and the keywords of ``check``, such as parameters and faults."""
 
