@@ -34,7 +34,6 @@ from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
 from everyway.language.transition_system import model_of
 from everyway.support.errors import UsageError
-from everyway.support.printable import printable
 
 from .corrections import REVISION
 from .fingerprint import Constants
@@ -196,13 +195,14 @@ def model_changed(folder: Path, what: str) -> UsageError:
 
 
 def announce_restart(folder: Path, reason: OutdatedError) -> str:
-    """Log that an outdated search starts again, and return the message for the report."""
-    message = (
+    """Log that an outdated search starts again, and return the message for the report, which has the reason."""
+    logging.getLogger("everyway").warning(
+        "the check runs from the start, because its checkpoint is outdated."
+    )
+    return (
         f"the checkpoint in {folder} cannot be continued: {reason}. Its files are kept; the check runs from the "
         f"start and is saved in {folder / RESTARTED}"
     )
-    logging.getLogger("everyway").warning("%s.", printable(message))
-    return message
 
 
 def _differing(then: Mapping[str, str], now: Mapping[str, str]) -> list[str]:
