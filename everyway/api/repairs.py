@@ -11,17 +11,19 @@ from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine
 from everyway.explorer.resolvers.promises import extra_promises
 from everyway.invariants import atomic_commit
-from everyway.language import Budget, EverywayError, Faults, System
+from everyway.language import Budget, EverywayError, Faults, System, World
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 
+from .awaited_nodes import awaited_nodes, may_assume_restarts
 from .report import Report
+from .shown_breaks import lasting_faults
 
 MAX_STATES = 50_000
 """The limit of a new search. The states of the first one are used again whatever their number."""
 
 
 class RepairedResult(NamedTuple):
-    """The result for a promise whose counterexample lacks a repair that the budgets allow."""
+    """The result for a promise whose counterexample lacks a restart or a heal."""
 
     name: str
     lasting: LastingFaults
@@ -45,15 +47,13 @@ class _FinishedSearch(SearchEngine[Explored]):
 def results_with_repairs(report: Report) -> list[RepairedResult]:
     """Return the second answer for each violated or stalled promise that needs one."""
     system = report.system
-    lasting = {
-        verdict.property: LastingFaults.of(system, loop).repairable(system, loop[-1])
-        for verdict in report.verdicts
-        if isinstance(system, System) and (loop := verdict.loop_states)
-    }
+    if not isinstance(system, System):
+        return []
+    lasting = {verdict.property: _missing_repairs(report.check, verdict) for verdict in report.verdicts}
     promises = [prop for prop, faults in lasting.items() if faults]
     if not promises:
         return []
-    fair = _with_fair_repairs(system)
+    fair = _with_fair_repairs(system, needs_restarts=any(faults.down for faults in lasting.values()))
     known = report._with_repairs
     if not known:
         known.update(dict.fromkeys(prop.name for prop in promises))
@@ -73,17 +73,31 @@ def outcome_of_recovery(report: Report) -> Outcome | None:
     return verdicts[0].outcome if verdicts else Outcome.UNKNOWN
 
 
-def searched_again(report: Report) -> Report:
-    """Repeat the check of a report. The result has no verdicts if that search is not small."""
-    return evolve(report, verdicts=tuple(_decide(report, report.check)))
+def _missing_repairs(check: Check, verdict: Verdict) -> LastingFaults:
+    """Return the faults that last in the run of a verdict, and whose repair is worth assuming."""
+    system, prop = check.system, verdict.property
+    run = verdict if verdict.unconfirmed is None else verdict.unconfirmed.verdict
+    end = run.path[-1].state if run.path else None
+    if not isinstance(end, World) or not (verdict.outcome is Outcome.VIOLATED or verdict.has_stalled):
+        return LastingFaults()
+    lacks_restart = not (end.faults_left("restarts") or prop.awaits_restarts)
+    lasting = lasting_faults(system, run, lacks_restart=lacks_restart)
+    down = tuple(name for name in lasting.down if system.may_strike("restarts", name))
+    if down and not system.faults.restarts:
+        # The check may be meant to test a failover, so restarts are suggested only where the automatic search does so.
+        is_awaited = (verdict.has_stalled and len(down) == 1) or awaited_nodes(run)
+        if check.is_of_library_model or not (is_awaited and may_assume_restarts(system, prop)):
+            down = ()
+    return LastingFaults(down, lasting.repairable(system, end).is_split)
 
 
-def _with_fair_repairs(system: System) -> System:
+def _with_fair_repairs(system: System, *, needs_restarts: bool) -> System:
     """Make all repairs fair that have a budget, because otherwise the next counterexample would lack another one."""
     faults = system.faults
+    may_restart = needs_restarts or bool(faults.restarts)
     may_heal = bool(faults.partitions or faults.cuts) and (faults.heals is None or bool(faults.heals))
-    fairness = with_fair_repairs(system.fairness, restarts=bool(faults.restarts), heals=may_heal)
-    if 0 < faults.restarts.count < faults.crashes.count:
+    fairness = with_fair_repairs(system.fairness, restarts=may_restart, heals=may_heal)
+    if may_restart and faults.restarts.count < faults.crashes.count:
         system = system.replace(
             faults=evolve(faults, restarts=evolve(faults.restarts, count=faults.crashes.count))
         )

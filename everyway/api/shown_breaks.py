@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from everyway.explorer import Outcome, Waits
+from everyway.explorer import Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import System, World
 from everyway.language.semantics.lasting_faults import LastingFaults
@@ -72,15 +72,23 @@ def needs_lasting_fault(found: Break) -> bool:
 
 
 def lasting_in(found: Break) -> LastingFaults:
-    """Return the faults that last in a violation, if its promise could make use of their repair."""
-    verdict, faults = found.verdict, found.combination.faults
-    if verdict.loop_states or verdict.path is None:
-        return LastingFaults.of(found.check.system, verdict.loop_states)
-    is_trap = verdict.property.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
+    """Return the ``lasting_faults`` of a break."""
+    faults = found.combination.faults
     lacks_restart = faults.get("restarts", 0) < faults.get("crashes", 0)
+    return lasting_faults(found.check.system, found.verdict, lacks_restart=lacks_restart)
+
+
+def lasting_faults(system: object, verdict: Verdict, *, lacks_restart: bool) -> LastingFaults:
+    """Return the faults that last in a violation, if its promise could make use of their repair.
+
+    No repair that the budgets allow leaves a trap. So a node that is down there counts only if ``lacks_restart``.
+    """
+    if verdict.loop_states or verdict.path is None:
+        return LastingFaults.of(system, verdict.loop_states)
+    is_trap = verdict.property.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
     if not (is_trap and verdict.property.repairs and lacks_restart):
         return LastingFaults()
-    return LastingFaults(LastingFaults.of(found.check.system, [verdict.path[-1].state]).down)
+    return LastingFaults(LastingFaults.of(system, [verdict.path[-1].state]).down)
 
 
 def only_lacks_majority(found: Break) -> bool:

@@ -128,7 +128,7 @@ def _verdict(report: Report, verdict: Verdict) -> dict[str, Any]:
         "unconfirmed_run": trace_as_json(unconfirmed) if unconfirmed else None,
         "closest_run": trace_as_json(report.trace(verdict)) if verdict.has_run and not trace else None,
         "explanation": _explanation(report, verdict, trace) if trace and trace.is_violation else None,
-        "with_repairs": _with_repairs(report, verdict) if verdict.loop_states else None,
+        "with_repairs": _with_repairs(report, verdict),
     }
 
 

@@ -12,16 +12,13 @@ from typing import TYPE_CHECKING
 
 import attrs
 
+from everyway.api.awaited_nodes import awaited_nodes, may_assume_restarts
 from everyway.api.shown_breaks import lasting_in
 from everyway.explorer import Verdict, Waits
 from everyway.invariants import atomic_commit
-from everyway.invariants.machinery.fair_runs import deciding_atoms
-from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
-from everyway.invariants.machinery.state_constraint import stated_formula, without_boundary
-from everyway.language import Budget, Fairness, Faults, Node, System
+from everyway.invariants.machinery.property import PropertyKind, claim_of
+from everyway.language import Budget, Fairness, Faults, System
 from everyway.language.fairness import Strength
-from everyway.language.handler import handlers_of
-from everyway.language.recording import recorded
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 from everyway.language.transition_system import TransitionSystem, fault_assumptions
 from everyway.language.world import World
@@ -93,7 +90,7 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
             needs_restarts |= _is_open(
                 frontier, standing, "crashes", Faults(crashes=Budget(1), restarts=Budget(1))
             )
-        with_dead_nodes = [found for found in (*bugs, *stalls) if _dead_nodes(found.verdict)]
+        with_dead_nodes = [found for found in (*bugs, *stalls) if awaited_nodes(found.verdict)]
         crashes = min((found.combination.faults.get("crashes", 0) for found in with_dead_nodes), default=0)
         unrepaired = standing.despite_repairs or standing.stall_despite_repairs
         has_recovery_bug = unrepaired is not None and unrepaired.is_mistake
@@ -101,8 +98,7 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
             yield f"to excuse {crashes} or more crashes, even with restarts, add to `assumes`:"
             yield f"assume({json.dumps(prop.name, ensure_ascii=False)}, crashes={crashes - 1})"
         elif len(stalled.down) == 1 or (crashes == 1 and any(lasting_in(bug).down for bug in bugs)):
-            # If the model assumes that no node restarts, fair restarts would leave no crash that can fail the check.
-            if all(one.allows(prop.name, Faults(restarts=Budget(1))) for one in fault_assumptions(system)):
+            if may_assume_restarts(system, prop):
                 needs_restarts = True
                 needs_heals |= _is_open(frontier, standing, "partitions", Faults(partitions=Budget(1)))
         elif crashes == 1 and prop.name in _BLOCKING and system.fairness.restarts is Strength.NONE:
@@ -199,57 +195,3 @@ def advise_on_ignored_repairs(system: TransitionSystem, violations: Iterable[Ver
             "until then is no longer checked",
         )
     return list(lines.values())
-
-
-def _dead_nodes(verdict: Verdict) -> list[str]:
-    """Return the dead nodes whose absence may excuse the lack of progress.
-
-    A design may well be expected to survive the death of a minority, so that gets no advice.
-    """
-    goal = without_boundary(verdict.property)
-    states = [visit.state for visit in verdict.path or ()]
-    if not states or not isinstance(world := states[-1], World):
-        return []
-    if verdict.stall is not None:
-        return _dead_majorities(world)
-    if goal.kind is PropertyKind.TEMPORAL and verdict.loop is not None:
-        atoms = deciding_atoms(stated_formula(goal), states, verdict.loop)
-        if not atoms:
-            return _dead_majorities(world)
-        goal, _ = atoms[-1]
-    elif goal.kind not in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK):
-        return []
-    return _dead_among_read(goal, world) or _dead_majorities(world)
-
-
-def _dead_majorities(world: World) -> list[str]:
-    """Return the dead nodes that are down together with most of the nodes that could do their work."""
-    dead = []
-    for node in world:
-        peers = [other for other in world if _can_replace(other, node)]
-        down = [peer.id for peer in peers if not world.is_up(peer)]
-        if node.id in down and 2 * len(down) > len(peers):
-            dead.append(node.id)
-    return dead
-
-
-def _can_replace(other: Node, node: Node) -> bool:
-    """Return whether another node is of the same class, or handles all messages that a node does, like a standby."""
-    needed = _handled_messages(node)
-    return isinstance(other, type(node)) or (bool(needed) and needed <= _handled_messages(other))
-
-
-def _handled_messages(node: Node) -> set[type]:
-    return {message for handler in handlers_of(type(node)) for message in handler.trigger.messages}
-
-
-def _dead_among_read(goal: Property, world: World) -> list[str]:
-    """Return the dead ones among the nodes that an unmet goal reads, if they are a majority or all that it blames."""
-    names = world.roster.names
-    violation, reads = recorded([world], goal.judge)
-    blamed = [name for name in names if violation is not None and name in violation.nodes]
-    if blamed and not any(map(world.is_up, blamed)):
-        return blamed
-    positions = sorted({read.position for read in reads if read.part in ("node", "up")})
-    dead = [names[position] for position in positions if not world.up[position]]
-    return dead if 2 * len(dead) > len(positions) else []

@@ -20,7 +20,7 @@ from everyway.language import System
 from everyway.language.transition_system import TransitionSystem, model_of
 
 from .dead_nodes import advise_on_ignored_repairs, advise_on_repairs
-from .repair_wording import FailedSurvival, advise_on_failure
+from .repair_wording import advise_on_failure
 from .wrong_variants import describe_missed_bug
 
 if TYPE_CHECKING:
@@ -39,8 +39,6 @@ class FollowUp:
     result: Report | Frontier
     in_python: bool = False
     """Whether the advice names keywords in place of options."""
-    survival: FailedSurvival | None = None
-    """Set if the result is one of the checks of ``assert_survives``. The advice is then for all its faults."""
 
     def run(self) -> Trace | None:
         """Return the run that leads every output; None if there is none."""
@@ -70,7 +68,7 @@ class FollowUp:
             return missed
         lines = [
             *self._advise_on_search(result),
-            *advise_on_failure(result, self.survival, in_python=self.in_python),
+            *advise_on_failure(result, in_python=self.in_python),
         ]
         if result.outcome is Outcome.UNKNOWN and result.stopped_by in _SIZE_LIMITS and not result.is_complete:
             lines += advise_quick(result.system, in_python=self.in_python)

@@ -3,61 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, NamedTuple
 
-from attrs import evolve
-
-from everyway.api.repairs import RepairedResult, outcome_of_recovery, results_with_repairs, searched_again
+from everyway.api.repairs import RepairedResult, outcome_of_recovery, results_with_repairs
 from everyway.api.report import Report
-from everyway.api.shown_breaks import lasting_in
 from everyway.explorer import Outcome
 from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.property import claim_of
-from everyway.language import Faults, System
-from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
+from everyway.language import System
+from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.support.naming import enumerated
 
 from .dead_nodes import advise_on_ignored_repairs, describe_repairs
 from .wording import describe_missing_restarts, fairness_arguments, format_budget, format_fairness
 
-if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Break
 
-
-class FailedSurvival(NamedTuple):
-    """The run that has failed ``assert_survives``, and the budgets of the whole assertion."""
-
-    found: Break
-    max_faults: Faults
-
-
-def advise_on_failure(report: Report, survival: FailedSurvival | None, *, in_python: bool) -> Iterator[str]:
+def advise_on_failure(report: Report, *, in_python: bool) -> Iterator[str]:
     """Yield what restarts and heals would change about the violations and stalls of a check."""
-    system = report.system
-    if not isinstance(system, System):
+    if not isinstance(report.system, System):
         return
-    yield from advise_on_ignored_repairs(system, report.verdicts)
-    if survival is not None:
-        report = evolve(report, check=evolve(report.check, system=system.replace(faults=survival.max_faults)))
-    missing = list(describe_missing_restarts(report, in_python=in_python))
-    yield from missing
-    if survival is None:
-        yield from describe_results_with_repairs(report, in_python=in_python)
-    elif not missing and (lasting := lasting_in(survival.found)):
-        yield from _advise_under_all_faults(report, lasting)
+    yield from advise_on_ignored_repairs(report.system, report.verdicts)
+    yield from describe_missing_restarts(report, in_python=in_python)
+    yield from describe_results_with_repairs(report, in_python=in_python)
     if report.system.faults.restarts and not any(prop.awaits_restarts for prop in report.check.properties):
         yield from describe_recovery(report, in_python=in_python)
-
-
-def _advise_under_all_faults(report: Report, lasting: LastingFaults) -> list[str]:
-    """Return the fairness that ``assert_survives`` needs. Its run is from a check with smaller budgets."""
-    if answers := list(describe_results_with_repairs(searched_again(report), in_python=True)):
-        return [f"{lasting}.", *answers]
-    kinds = {"restarts": bool(lasting.down), "heals": lasting.is_split}
-    repairs, waived = describe_repairs(**kinds)
-    fairness = format_fairness(with_fair_repairs(report.system.fairness, **kinds))
-    budget = ", and as many restarts as crashes" if lasting.down else ""
-    return [f'{lasting}. If {repairs}, pass fairness="{fairness}"{budget}. {waived} no longer checked']
 
 
 def describe_results_with_repairs(report: Report, *, in_python: bool = False) -> Iterator[str]:

@@ -70,6 +70,14 @@ REPAIRS = [
         waived=STAYS_DOWN,
     ),
     Advice(
+        "holds with restarts that the budget lacks",
+        "advised/job",
+        Use("check --crashes 1"),
+        r"To assume that, use (--restarts 1 --fairness \S+)\.",
+        ADD_OPTIONS,
+        waived=STAYS_DOWN,
+    ),
+    Advice(
         "also fails with fair restarts",
         "advised/job",
         Use("check --crashes 2 --restarts 1"),

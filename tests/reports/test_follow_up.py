@@ -96,6 +96,10 @@ class Once(Upload):
         return {"sender": SingleAttempt(), "store": Store()}
 
 
+class Unsupervised(Once):
+    assumes = (assume(partitions=0, losses=0),)
+
+
 class Ending(NamedTuple):
     model: type
     options: dict
@@ -109,7 +113,13 @@ class Ending(NamedTuple):
 BOUND = {"bound": "sender.attempt=2"}
 HEAL = ("--fairness heals=weak", 'fairness="weak,heals=weak"', 'heals="weak")')
 RESTART = ("cannot restart: use --restarts 1", "cannot restart: use restarts=1", None)
+FAIR_RESTART = (
+    "--restarts 1 --fairness restarts=weak",
+    'restarts=1, fairness="weak,restarts=weak"',
+    'Fairness(restarts="weak")',
+)
 ENDINGS = {
+    "violation without a restart": Ending(Unsupervised, {"crashes": 1}, "crashes before", advice=FAIR_RESTART),
     "violation without a heal": Ending(Once, {"partitions": 1}, r"sender \| store", advice=HEAL),
     "stall without a heal": Ending(Upload, {"partitions": 1, **BOUND}, r"sender \| store", advice=HEAL),
     "stall without a restart": Ending(Repaired, {"crashes": 1, **BOUND}, "store crashes", advice=RESTART),

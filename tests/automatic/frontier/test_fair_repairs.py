@@ -217,8 +217,17 @@ def test_a_second_search_that_is_not_small_is_left_to_the_user(monkeypatch):
     ]
 
 
-def test_a_check_without_restarts_says_nothing_about_them():
-    report = check(Right, crashes=1)
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+@pytest.mark.parametrize("kind", [eventually, recoverable])
+@pytest.mark.parametrize(("model", "answer"), [(Right, "holds"), (Wrong, "also fails")])
+def test_a_check_without_restarts_says_what_they_would_change(assertion, kind, model, answer):
+    advice = f'{answer} if crashed nodes restart. .* use restarts=1, fairness="weak,restarts=weak"'
+    with pytest.raises(CounterexampleFound, match=advice):
+        assertion(model, kind(ends), crashes=1)
+
+
+def test_restarts_are_not_advised_to_a_model_that_excuses_them():
+    report = check(WithoutRestarts, crashes=1)
     assert (report.trace(report["ends"]).lasting, list(describe_results_with_repairs(report))) == ("", [])
 
 
@@ -236,7 +245,7 @@ def test_the_advice_of_an_assertion_covers_all_its_faults(assertion):
 
 
 def test_a_promise_that_the_goal_stays_reachable_gets_the_keyword_too():
-    with pytest.raises(CounterexampleFound, match='pass fairness="weak,restarts=weak"'):
+    with pytest.raises(CounterexampleFound, match=r'holds if .* use fairness="weak,restarts=weak"'):
         assert_survives(Right, recoverable(ends), crashes=1, restarts=1)
 
 
