@@ -30,6 +30,9 @@ PROPERTY = "everyway_diagram"
 
 DEFAULT_FOLDER = ".everyway"
 
+_never_ran: list[str] = []
+"""What the assertions of the current test have logged about lines of promises that never ran."""
+
 
 class _OrdinaryImports:
     """A finder for ``sys.meta_path`` that loads everyway's modules from their ordinary bytecode.
@@ -60,9 +63,12 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Print at once that a search may never end. pytest shows a test's log only after the test."""
+    """Show the log records that pytest would show only after a test, and only if that fails."""
 
-    def print_if_endless(record: logging.LogRecord) -> bool:
+    def show_record(record: logging.LogRecord) -> bool:
+        if getattr(record, "never_ran", False):
+            _never_ran.append(record.getMessage())
+            return False
         if getattr(record, "may_never_end", False):
             capture = config.pluginmanager.getplugin("capturemanager")
             with capture.global_and_fixture_disabled() if capture else nullcontext():
@@ -71,8 +77,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
     # Unlike a handler, a filter does not switch off Python's own output of the other records.
     logger = logging.getLogger("everyway")
-    logger.addFilter(print_if_endless)
-    config.add_cleanup(lambda: logger.removeFilter(print_if_endless))
+    logger.addFilter(show_record)
+    config.add_cleanup(lambda: logger.removeFilter(show_record))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -96,6 +102,9 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
         # An attribute reaches the main process of pytest-xdist too, and stays out of JUnit reports.
         report.everyway_without_faults = len(without_faults)
         without_faults.clear()
+    if _never_ran:
+        report.everyway_never_ran = list(_never_ran)
+        _never_ran.clear()
     # Imported late: most test runs have no counterexample to show.
     error = call.excinfo.value if call.excinfo is not None else None
     kinds = {kind.__name__ for kind in type(error).__mro__}
@@ -187,7 +196,8 @@ def pytest_report_collectionfinish(items: list[pytest.Item]) -> list[str]:
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """List the diagrams at the end of the run, and count the assertions that tried no fault."""
+    """List the diagrams at the end of the run, and what the passing assertions have left unchecked."""
+    _mention_unreached_conditions(terminalreporter)
     _mention_assertions_without_faults(terminalreporter)
     reports = [
         report
@@ -203,15 +213,26 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
             terminalreporter.line(path)
 
 
+def _reports_with(terminalreporter: Any, attribute: str) -> list[Any]:
+    """Return the test reports that have an attribute, in the order of their ids."""
+    categories = terminalreporter.stats.values()
+    reports = [report for category in categories for report in category if hasattr(report, attribute)]
+    return sorted(reports, key=lambda report: report.nodeid)
+
+
+def _mention_unreached_conditions(terminalreporter: Any) -> None:
+    first_tests: dict[str, str] = {}
+    for report in _reports_with(terminalreporter, "everyway_never_ran"):
+        for text in report.everyway_never_ran:
+            first_tests.setdefault(text, report.nodeid.rpartition("::")[2])
+    for text, test in first_tests.items():
+        terminalreporter.line(f"everyway: {text} in {test}")
+
+
 def _mention_assertions_without_faults(terminalreporter: Any) -> None:
-    reports = [
-        report
-        for category in terminalreporter.stats.values()
-        for report in category
-        if hasattr(report, "everyway_without_faults")
-    ]
+    reports = _reports_with(terminalreporter, "everyway_without_faults")
     if reports:
         count = sum(report.everyway_without_faults for report in reports)
-        test = min(report.nodeid for report in reports).rpartition("::")[2]
+        test = reports[0].nodeid.rpartition("::")[2]
         which = f"an assertion in {test}" if count == 1 else f"{count} assertions, one in {test},"
         terminalreporter.line(f"everyway: {which} tried no fault; add crashes=1, or crashes=0 if you mean it")

@@ -37,7 +37,7 @@ def conditions_never_run(
 ) -> tuple[SourceLine, ...]:
     """Return the lines of a user's promises with a condition that no reachable state evaluates; none if unknown.
 
-    ``searched_states`` is the size of a complete search of the system.
+    ``searched_states`` is the size of a complete search of the system, or 0 if that is unknown.
     """
     parts = [part for part in properties_to_evaluate(promises) if part.kind is not PropertyKind.NO_DEADLOCK]
     if searched_states > MAX_STATES or not (functions := _own_functions(system, parts)):
@@ -53,9 +53,8 @@ def conditions_never_run(
             is_covered = len(judged) == len(parts) and log.expected <= log.reached
             if is_covered or visited > MAX_STATES or must_end_early():
                 return ()
-        if (
-            visited >= searched_states
-        ):  # otherwise the search has taken further steps, such as starved timeouts
+        # A search with more states has taken further steps, such as starved timeouts.
+        if visited >= searched_states:
             return users_lines((file, line) for file, line, _ in log.expected - log.reached)
     return ()
 

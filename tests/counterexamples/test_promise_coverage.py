@@ -1,5 +1,9 @@
 """``never ran`` names the conditions of promises that no state evaluates."""
 
+import logging
+import subprocess
+import sys
+
 import pytest
 from attrs import frozen
 
@@ -20,6 +24,7 @@ from everyway import (
 from everyway.api.views.unreached import describe_unreached, describe_unreached_in, unreached_lines
 from everyway.counterexamples.conditions import promise_coverage
 from everyway.reports.brief_json import report_in_brief
+from everyway.testing import assert_holds, assert_survives
 
 
 @frozen
@@ -129,4 +134,28 @@ def test_the_automatic_search_names_only_the_conditions_that_no_single_fault_rea
     frontier = climb(Job(), [promise(statement, "Done"), after_crash], max_work=1, workers=1)
     assert describe_unreached_in(frontier) == [
         f"{line_of(statement, 2)}, at this size with one fault at a time"
+    ]
+
+
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+def test_an_assertion_logs_the_conditions_that_none_of_its_faults_reaches(assertion, monkeypatch, caplog):
+    monkeypatch.setattr(logging.getLogger("everyway"), "filters", [])  # the plugin would take the records
+    after_crash = always(lambda world: world.is_up("worker") or world["worker"].rows <= 15)
+    assertion(Job(), [promise(statement, "Done"), after_crash], crashes=1, strict=True)
+    assert caplog.messages == [f"{line_of(statement, 2)} never ran"]
+
+
+@pytest.mark.slow
+def test_pytest_names_the_line_once_and_fails_no_test(tmp_path):
+    (tmp_path / "test_it.py").write_text(
+        "from everyway.testing import assert_holds, load_module\n"
+        f"job = load_module({__file__!r})\n"
+        "def test_a(): assert_holds(job.Job(), job.promise(job.statement, 'done'), crashes=0)\n"
+        "def test_b(): assert_holds(job.Job(), job.promise(job.statement, 'Done'), crashes=0)\n"
+        "def test_c(): test_b()\n"
+    )
+    command = [sys.executable, "-m", "pytest", "-q", "-W", "error", "-o", "markers=slow"]
+    output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout
+    assert [line for line in output.splitlines() if "never ran" in line] == [
+        f"everyway: {line_of(statement, 2)} never ran in test_b"
     ]

@@ -13,6 +13,7 @@ from everyway.api.report import Report
 from everyway.explorer import Check, Limits, Outcome, Statistics
 from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.deadline import ending_early_at
+from everyway.explorer.safeguards.stalls.numbered_traffic import NUMBERED_TRAFFIC
 from everyway.invariants import Property
 from everyway.language import EverywayError, Shared, System
 from everyway.language.transition_system import TransitionSystem
@@ -85,6 +86,22 @@ def describe_unreached_in(frontier: Frontier) -> list[str]:
         extent = "within the bound" if frontier.bound else "at this size"
         return _describe(common or _UnreachedCode(), f", {extent}{scope}")
     return []
+
+
+def describe_unreached_conditions(result: Report | Frontier, system: TransitionSystem) -> list[str]:
+    """Return that line for the promises of an assertion that has passed. ``system`` has all its fault budgets."""
+    check = result.check
+    # Time bounds remove steps from the system, and timeouts beside numbered traffic add some.
+    has_other_steps = check.timing is not None or any(
+        one.code == NUMBERED_TRAFFIC.code for one in result.findings
+    )
+    if has_other_steps or (isinstance(result, Report) and not result.is_complete) or not _is_users(check):
+        return []
+    from everyway.counterexamples.conditions.promise_coverage import conditions_never_run
+
+    states = result.statistics.states if isinstance(result, Report) else 0
+    with ending_early_at(CheckLimits.of(Limits(max_seconds=MAX_SECONDS), time.monotonic())):
+        return _describe(_UnreachedCode(conditions=conditions_never_run(system, check.properties, states)))
 
 
 def _with_single_faults(frontier: Frontier) -> Iterator[TransitionSystem]:
