@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from everyway.automatic.frontier.frontier import Frontier, Standing
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import claim_of
-from everyway.reports.frontier_table import cell, columns, footnotes, heading, row_mark
+from everyway.reports.frontier_table import cell, columns, footnotes, heading, row_mark, rows
 from everyway.reports.frontier_wording import LineKind
 from everyway.reports.wording import KNOWN_LIMIT_MARK, PARTIAL_MARK
 from everyway.support.glyphs import for_encoding
@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 GAP = 2
 """The number of spaces between two columns."""
 NOTE_MARGIN = 4
+MAX_ROWS_WITH_QUOTES = 4
+"""A longer table quotes the text of a promise only with ``-v``."""
 _NO_BREAK = "\N{NO-BREAK SPACE}"
 _LINE_STYLES = {
     LineKind.PLAIN: "",
@@ -63,9 +65,10 @@ def table_lines(
     for line in range(2):
         if words := "".join(column.heading[line].rjust(column.width) for column in shown).rstrip():
             yield Text(" " * indent + words, style="dim")
+    may_quote = is_verbose or len(rows(frontier)) <= MAX_ROWS_WITH_QUOTES
     for standing in standings:
         yield from _row(frontier, standing, shown, indent, out)
-        for note, kind in footnotes(standing, columns(frontier), is_verbose=is_verbose):
+        for note, kind in footnotes(standing, columns(frontier), is_verbose=is_verbose, may_quote=may_quote):
             yield from _wrapped(note, _LINE_STYLES[kind], NOTE_MARGIN, out)
 
 

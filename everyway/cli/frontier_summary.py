@@ -27,7 +27,7 @@ from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import Protocol
 from everyway.language.transition_system import model_of
 from everyway.reports.empty_promises import describe_empty_promises
-from everyway.reports.follow_up import FollowUp
+from everyway.reports.follow_up import SEARCH_LONGER, FollowUp
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_scope import scope_sections
@@ -41,7 +41,6 @@ from everyway.reports.frontier_wording import (
     describe_standing,
     needs,
     obstacle_lines,
-    recovery_lines,
     strength_lines,
     timing_lines,
     undecided_faults,
@@ -71,7 +70,7 @@ if TYPE_CHECKING:
 
 PICTURES_HINT = "--diagram run.svg, --report run.html"
 RUN_FOOTER = "To draw this run, add --diagram run.svg or --report run.html."
-OTHER_VERSIONS = {"3pc": "this is Skeen's 3PC; --variant textbook is the commonly taught one"}
+OTHER_VERSIONS = {"3pc": "Skeen's; --variant textbook is the commonly taught one"}
 """For each library model whose name often means another protocol: how to check that one."""
 
 
@@ -207,7 +206,12 @@ def printing_frontier(
     explains_cells = options.verbose or not (frontier.mistakes or recheck)
     unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
     advises_resume = bool(resume_command) and _is_worth_resuming(frontier)
-    hints = _hints(frontier, has_run=bool(drawn) or options.quiet, advises_resume=advises_resume)
+    advice = FollowUp(frontier).advice()
+    hints = {}  # by the label of the entry in the legend that they continue
+    if SEARCH_LONGER in advice and not advises_resume:
+        hints[f"{PARTIAL_MARK} means"] = SEARCH_LONGER
+    if frontier.known_limits and not (drawn or options.quiet or frontier.mistakes):
+        hints[f"{KNOWN_LIMIT_MARK} means"] = "-v draws a failing run"
     explained = {label: [meaning] for label, meaning in legend(frontier).items()}
     if options.verbose:
         more = [*commands(frontier, words), *([PICTURES_HINT] if drawn and not has_pictures else [])]
@@ -217,7 +221,6 @@ def printing_frontier(
             explained[label][0] += f"; {hints[label]}"
     remarks = {
         **explained,
-        "recovery": recovery_lines(frontier),
         "undecided": undecided_faults(frontier, drawn) if explains_cells else (),
         "visited": visited_lines(frontier) if options.verbose else (),
         "stopped": () if options.verbose else obstacle_lines(frontier),
@@ -230,11 +233,11 @@ def printing_frontier(
         "never ran": describe_unreached_in(frontier),
         "notice": _notices(frontier, [opening.drawn] if opening.drawn else drawn, is_verbose=options.verbose),
         "try": [
-            *FollowUp(frontier).advice(),
+            *(line for line in advice if line != SEARCH_LONGER),
             *deciding_commands(frontier, words),
         ],
         "prove": proof,
-        "more": [*more, *_other_version(frontier)],
+        "more": more,
     }
     summary = summarize_standings(frontier, out, drawn, is_verbose=options.verbose)
     if opening.table_from is not None:
@@ -335,28 +338,13 @@ def _is_worth_resuming(frontier: Frontier) -> bool:
     return is_cut_short and is_undecided and not frontier.mistakes
 
 
-def _hints(frontier: Frontier, *, has_run: bool, advises_resume: bool) -> dict[str, str]:
-    """Return the options that show more, by the label of the entry in the legend that they continue."""
-    hints = {}
-    needs_edit = any(finding.code == "crashes-not-tried" for finding in frontier.findings)
-    if frontier.scope.undecided and frontier.outcome is Outcome.HOLDS and not (advises_resume or needs_edit):
-        hints[f"{PARTIAL_MARK} means"] = "try --within 10m"
-    if frontier.known_limits and not (has_run or frontier.mistakes):
-        hints[f"{KNOWN_LIMIT_MARK} means"] = (
-            "-v draws them" if rows(frontier) else "-v draws the declared failures"
-        )
-    return hints
-
-
-def _other_version(frontier: Frontier) -> list[str]:
-    model = model_of(frontier.check.system)
-    if not (frontier.check.is_of_library_model and isinstance(model, Protocol)) or model.variant:
-        return []
-    return [OTHER_VERSIONS[model.name]] if model.name in OTHER_VERSIONS else []
-
-
 def _heading(frontier: Frontier) -> list[str]:
-    return [describe_heading(frontier.check)]
+    heading = describe_heading(frontier.check)
+    model = model_of(frontier.check.system)
+    is_original = frontier.check.is_of_library_model and isinstance(model, Protocol) and not model.variant
+    if is_original and model.name in OTHER_VERSIONS:
+        heading += f" ({OTHER_VERSIONS[model.name]})"
+    return [heading]
 
 
 def _notices(frontier: Frontier, drawn: Sequence[Break], *, is_verbose: bool) -> list[str]:

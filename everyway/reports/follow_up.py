@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
 MIN_SPILLED_BYTES = 1 << 20
 """If the states take less memory than this, something else has used it up, and ``--spill`` cannot help."""
+SEARCH_LONGER = "try --within 10m"
 _SIZE_LIMITS = (StopReason.MAX_STATES, StopReason.MAX_SECONDS, StopReason.MAX_MEMORY)
 
 
@@ -56,14 +57,7 @@ class FollowUp:
         result = self.result
         missed = describe_missed_bug(model_of(result.check.system)) if result.outcome is Outcome.HOLDS else []
         if not isinstance(result, Report):
-            from .frontier_wording import advise_on_switches  # a single check does not load it
-
-            return [
-                *advise_on_ignored_repairs(result.check.system, [bug.verdict for bug in result.mistakes]),
-                *(() if result.check.is_of_library_model else advise_on_repairs(result)),
-                *advise_on_switches(result),
-                *missed,
-            ]
+            return [*_advise_on_frontier(result), *missed]
         if result.outcome is Outcome.HOLDS:
             return missed
         lines = [
@@ -143,6 +137,19 @@ class FollowUp:
         """Return an option as a keyword, if the advice is for Python."""
         is_keyword = self.in_python and setting.startswith("--")
         return setting.removeprefix("--").replace("-", "_") if is_keyword else setting
+
+
+def _advise_on_frontier(frontier: Frontier) -> Iterator[str]:
+    from .frontier_wording import advise_on_switches, recovery_lines  # a single check does not load it
+
+    yield from advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes])
+    if not frontier.check.is_of_library_model:
+        yield from advise_on_repairs(frontier)
+    yield from recovery_lines(frontier)
+    yield from advise_on_switches(frontier)
+    needs_edit = any(finding.code == "crashes-not-tried" for finding in frontier.findings)
+    if frontier.scope.undecided and frontier.outcome is Outcome.HOLDS and not needs_edit:
+        yield SEARCH_LONGER
 
 
 def advise_quick(system: TransitionSystem, *, in_python: bool) -> Iterator[str]:

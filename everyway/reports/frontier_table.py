@@ -146,9 +146,12 @@ def _wider_bound(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, Li
 
 
 def footnotes(
-    standing: Standing, kinds: list[str], *, is_verbose: bool = True
+    standing: Standing, kinds: list[str], *, is_verbose: bool = True, may_quote: bool = True
 ) -> Iterator[tuple[str, LineKind]]:
-    """Yield what a row would leave unexplained. Unless ``is_verbose``, the scope states what its passes rest on."""
+    """Yield what a row would leave unexplained.
+
+    Unless ``is_verbose``, the scope states what its passes rest on. ``may_quote`` allows the text of the promise.
+    """
     for first in standing.breaks[:1]:  # it may need mixed faults, or other parameters
         kind = LineKind.BUG if first.is_mistake else LineKind.KNOWN_LIMIT
         if not any(cell(standing, fault).kind is kind for fault in kinds):
@@ -171,7 +174,8 @@ def footnotes(
     # Nothing makes progress with all nodes down, so the promise itself must excuse that.
     prop = standing.property
     if (
-        prop.kind in REPAIRABLE
+        may_quote
+        and prop.kind in REPAIRABLE
         and prop.promise
         and "crashes" in kinds
         and standing.most_survived("crashes") == ANY

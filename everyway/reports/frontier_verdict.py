@@ -104,11 +104,12 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
         yield f"Interrupted: no bug found so far{scope}" + (f", but {doubt}" if undecided else "")
     elif undecided:
         yield f"Undecided: {doubt}" if stall is None else _judge_stall(stall, doubt)
+    elif limits:
+        beginning = f"Partly checked: {doubt}; known limit" if doubt else "Known limit"
+        yield f"{beginning}: {'; '.join(limits)}; nothing else was found{scope}"
+        return
     elif doubt:
         yield f"Partly checked: no bug found{scope}, but {doubt}"
-    elif limits:
-        yield f"Known limit: {'; '.join(limits)}; nothing else was found{scope}"
-        return
     else:
         yield f"No bug found{scope}"
     yield from limits
@@ -128,7 +129,7 @@ def _declared_failures(frontier: Frontier, *, has_stall: bool) -> Iterator[str]:
     if limited and not has_stall:
         yield f"{_known_limits(frontier)}, as the model declares"
     elif limited := [one for one in frontier.standings if one.stalls and one.outcome is Outcome.HOLDS]:
-        yield f"faults that the model excludes stall {_names(limited)}"
+        yield f"{_names(limited)} can stall under faults that the model excuses"
     by_failure: dict[str, list[Standing]] = {}
     for standing in frontier.standings:
         if failure := _failure_despite_repairs(standing):

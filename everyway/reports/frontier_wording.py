@@ -109,21 +109,29 @@ def _describe_absent(kinds: Sequence[str], reason: str, scope: str) -> str:
 def undecided_faults(frontier: Frontier, drawn: Sequence[Break] = ()) -> list[str]:
     """Return the reason for each "?" in the table, and for a limit on duplicates that no search can lift."""
     by_reason: dict[str, list[str]] = {}
-    told = tuple(found.verdict.why for found in drawn if found.verdict.stall and found.verdict.why)
-    for kind, full_reason in frontier.undecided_reasons.items():
-        reason = "see the run above" if full_reason.endswith(told) else full_reason
+    for kind, reason in frontier.undecided_reasons.items():
         if kind not in frontier.skipped_faults or frontier.mistakes:  # ``skipped_searches`` names the others
-            by_reason.setdefault(reason, []).append(plural(kind))
+            by_reason.setdefault(reason, []).append(kind)
+    lines = []
+    for reason, kinds in by_reason.items():
+        is_drawn = any(_leaves_open(frontier, found, kind) for found in drawn for kind in kinds)
+        faults = enumerated([plural(kind) for kind in kinds])
+        lines.append(f"{faults}: {'see the run above' if is_drawn else reason}")
     is_limited = any(
         0 < standing.most_survived("duplicates") < ANY and not standing.violations_under("duplicates", ANY)
         for standing in frontier.standings
         if standing.property.kind is not PropertyKind.POSSIBLE
     )
     if is_limited and (growth := frontier.growth_by_duplicates) is not None:
-        by_reason[f"each copy changes {growth.name}, so the states have no end"] = [
-            "any number of duplicates"
-        ]
-    return [f"{enumerated(kinds)}: {reason}" for reason, kinds in by_reason.items()]
+        lines.append(f"any number of duplicates: each copy changes {growth.name}, so the states have no end")
+    return lines
+
+
+def _leaves_open(frontier: Frontier, found: Break, kind: str) -> bool:
+    """Return whether a run with a starved timer is the reason for a "?" under one kind of fault."""
+    standing = frontier[found.verdict.property.name]
+    is_in_column = found.combination == Combination(only(kind, 1))
+    return found.verdict.waits is Waits.STARVED and is_in_column and not standing.is_decided_under(kind)
 
 
 def exempt_nodes(frontier: Frontier) -> Iterator[str]:
@@ -322,11 +330,8 @@ def describe_standing(
     is_undecided = standing.outcome is Outcome.UNKNOWN or not (standing.survived or standing.breaks)
     if is_undecided and standing.unconfirmed not in drawn:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
-    if standing.outcome is Outcome.HOLDS and standing.boundary_note and not is_beside_table:
-        yield standing.boundary_note, LineKind.PLAIN if standing.waits is Waits.LEVEL else LineKind.UNDECIDED
-    for faults, why in () if is_beside_table else standing.doubts:
-        if standing.outcome is Outcome.HOLDS and why != standing.boundary_note:
-            yield f"with {faults.describe()}, {why}", LineKind.UNDECIDED
+    if standing.outcome is Outcome.HOLDS and not is_beside_table:
+        yield from _describe_doubts(standing)
     is_final = frontier.ended_by is not None
     if is_final and not is_beside_table and (limited := frontier.scope_of(standing).without_undecided):
         yield f"known to hold {limited}", LineKind.UNDECIDED
@@ -335,6 +340,15 @@ def describe_standing(
         yield f"known limit: broken {describe(first)}", LineKind.KNOWN_LIMIT
         if others:
             yield f"known limit: {_also_broken(others)}", LineKind.KNOWN_LIMIT
+
+
+def _describe_doubts(standing: Standing) -> Iterator[tuple[str, LineKind]]:
+    """Yield what is known and unknown of the runs that leave the bound, for a promise that holds."""
+    for faults, why in standing.doubts:
+        yield f"with {faults.describe()}, {why}", LineKind.UNDECIDED
+    # The note of a partial pass is one of its doubts.
+    if standing.boundary_note and not (standing.is_partial and standing.doubts):
+        yield standing.boundary_note, LineKind.PLAIN if standing.waits is Waits.LEVEL else LineKind.UNDECIDED
 
 
 def _also_broken(breaks: Sequence[Break]) -> str:

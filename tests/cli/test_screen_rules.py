@@ -17,12 +17,13 @@ from everyway import (
     always,
     assume,
     choice,
+    climb,
     durable,
     eventually,
     on,
     timeout,
 )
-from everyway.cli import automatic_search, summary
+from everyway.cli import automatic_search, frontier_grid, summary
 from everyway.cli.progress import print_note
 from everyway.counterexamples.replaying import replay
 
@@ -115,7 +116,7 @@ def section(text, label):
 
 def test_a_known_limit_and_an_excluded_cell_are_explained(everyway):
     text = report(everyway, "Modest")
-    assert section(text, "! means") == "the model excuses losses and crashes; -v draws them"
+    assert section(text, "! means") == "the model excuses losses and crashes; -v draws a failing run"
     assert section(text, "excluded") == "crashes without restart: every crashed node is assumed to restart"
     assert section(text, "assumes") == "timeouts outlast message delays; partitions heal"
     assert (section(text, "~ means"), section(text, "more")) == (None, None)
@@ -193,3 +194,21 @@ def test_a_note_is_printed_above_a_live_display():
         print_note("a note")
         *_, after_erasing = screen.getvalue().split("\x1b[2K")
     assert after_erasing == "so far    a note\nthe table"
+
+
+@eventually
+def rests(world):
+    """The server rests, unless it is down."""
+    return world["server"].is_idle or not world.is_up("server")
+
+
+def test_a_long_table_quotes_a_promise_only_if_verbose(monkeypatch):
+    found = climb(Lossy(), rests, quick=True, max_work=1, workers=1)
+
+    def has_quote(**options):
+        lines = frontier_grid.table_lines(found, found.standings, "", Console(width=80), **options)
+        return "    the promise: The server rests, unless it is down." in map(str, lines)
+
+    assert has_quote()
+    monkeypatch.setattr(frontier_grid, "MAX_ROWS_WITH_QUOTES", 0)
+    assert (has_quote(), has_quote(is_verbose=True)) == (False, True)

@@ -119,7 +119,9 @@ FAIR_RESTART = (
     'Fairness(restarts="weak")',
 )
 ENDINGS = {
-    "violation without a restart": Ending(Unsupervised, {"crashes": 1}, "crashes before", advice=FAIR_RESTART),
+    "violation without a restart": Ending(
+        Unsupervised, {"crashes": 1}, "store receives put", advice=FAIR_RESTART
+    ),
     "violation without a heal": Ending(Once, {"partitions": 1}, r"sender \| store", advice=HEAL),
     "stall without a heal": Ending(Upload, {"partitions": 1, **BOUND}, r"sender \| store", advice=HEAL),
     "stall without a restart": Ending(Repaired, {"crashes": 1, **BOUND}, "store crashes", advice=RESTART),

@@ -21,7 +21,7 @@ from everyway import (
     volatile,
 )
 from everyway.reports.dead_nodes import advise_on_repairs
-from everyway.reports.frontier_json import exit_code
+from everyway.reports.frontier_json import as_json, exit_code
 from everyway.reports.frontier_table import cell, columns, footnotes
 from everyway.reports.frontier_verdict import describe_outcome
 
@@ -47,6 +47,10 @@ def test_the_first_words_tell_the_exit_code(unfinished, changes, code, beginning
     found = evolve(unfinished, **changes)
     assert (exit_code(found), describe_outcome(found)[: len(beginning)]) == (code, beginning)
     assert describe_outcome(found).count(".") == 1
+
+
+def test_json_advises_a_longer_search_as_the_terminal_does(unfinished):
+    assert as_json(unfinished)["advice"] == ["try --within 10m"]
 
 
 @frozen
@@ -126,7 +130,7 @@ def test_the_assumption_for_a_stall_with_a_dead_majority_is_enough():
     found = search(Modest(), bound="A.term=2")
     assert (exit_code(found), describe_outcome(found)) == (
         0,
-        'Known limit: faults that the model excludes stall "has quorum"; '
+        'Known limit: "has quorum" can stall under faults that the model excuses; '
         "nothing else was found while A.term ≤ 2, assuming that A does not crash.",
     )
 
@@ -169,4 +173,9 @@ def test_a_known_limit_says_whether_it_remains_after_a_restart(kind, printer, cl
     assert (exit_code(found), describe_outcome(found)) == (
         0,
         f'Known limit: 1 crash breaks "printed", as the model declares; {clause}nothing else was found.',
+    )
+    with_open_cell = evolve(found, kinds=(*found.kinds, "wipes"))
+    assert describe_outcome(with_open_cell) == (
+        'Partly checked: wipes are undecided; known limit: 1 crash breaks "printed", as the model declares; '
+        f"{clause}nothing else was found."
     )

@@ -430,6 +430,6 @@ def test_the_automatic_search_shows_the_run_of_a_timer_that_starves_after_a_faul
     [run] = found.unconfirmed
     assert (found.outcome, run.combination.faults) == (Outcome.HOLDS, {"crashes": 1})
     assert trace_of(run).stall.startswith(REASON)
-    assert describe_outcome(found).startswith("Partly checked: no bug found, but crashes")
+    assert describe_outcome(found).startswith("Partly checked: crashes")
     with printing_frontier(found, ReportOptions(), ["m.py"]):
         assert " ".join(capsys.readouterr().out.split()).count(REASON) == 1
