@@ -13,7 +13,7 @@ from functools import partial
 from itertools import pairwise
 from typing import Any, TypeVar, overload
 
-from attrs import frozen
+from attrs import fields, frozen, has
 
 from everyway.inspection.places import member_place
 from everyway.support.errors import ModelError, describe_failure
@@ -264,6 +264,7 @@ def handlers_of(kind: type[Node]) -> tuple[Handler, ...]:
     """
     if kind in _handlers:
         return _handlers[kind]
+    _reject_handler_as_field(kind)
     triggers: dict[str, Trigger] = {}
     for base in reversed(kind.__mro__):
         for name, value in vars(base).items():
@@ -284,6 +285,15 @@ def handlers_of(kind: type[Node]) -> tuple[Handler, ...]:
         for name, trigger in triggers.items()
     )
     return _handlers[kind]
+
+
+def _reject_handler_as_field(kind: type[Node]) -> None:
+    """Raise if a handler has the name of a field. attrs takes it for the field's default, so it would never run."""
+    for field in fields(kind) if has(kind) else ():
+        if isinstance(getattr(field.default, _MARK, None), Trigger):
+            raise ModelError(
+                f"{kind.__name__}.{field.name} is both a field and a handler. Rename one of them."
+            )
 
 
 def handlers_for(kind: type[Node], occasion: Occasion) -> tuple[Handler, ...]:

@@ -122,8 +122,10 @@ class Step:
         return evolve(self, writes_last=True)
 
 
-def advice_on_step_as_node(error: Exception) -> str:
-    """Return a further line for an error in a handler, if it has used a step in place of the node; else ""."""
+def advice_on_missing_attribute(error: Exception) -> str:
+    """Return a further line for an error in a handler that has misused a step or guessed a method; else ""."""
+    if isinstance(error, AttributeError) and error.name == "broadcast":
+        return "\nTo broadcast, give send() several ids: .send(['a', 'b'], message)."
     if not isinstance(error, AttributeError) or not isinstance(error.obj, Step):
         return ""
     if error.name not in dir(error.obj.state):

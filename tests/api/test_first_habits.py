@@ -145,3 +145,31 @@ def test_a_passing_assertion_about_a_goal_still_visits_every_state():
 def test_a_node_that_is_read_as_an_attribute_gets_the_right_spelling():
     with pytest.raises(ModelError, match=r"write world\['counter'\] for the node"):
         check(Counting(), always(lambda world: world.counter.count < 3))
+
+
+@frozen
+class Voter(Node):
+    vote: str = durable("none")
+
+    @choice
+    def vote(self):  # noqa: F811
+        return self.become(vote="yes")
+
+
+class Announcer(Node):
+    @choice
+    def announce(self):
+        return self.stay().broadcast("hello")
+
+
+@pytest.mark.parametrize(
+    ("node", "remedy"),
+    [(Voter, "Voter.vote is both a field and a handler. Rename"), (Announcer, r"give send\(\) several ids")],
+)
+def test_a_slip_in_a_node_gets_its_remedy(node, remedy):
+    class Single(Protocol):
+        def nodes(self):
+            return {"node": node()}
+
+    with pytest.raises(ModelError, match=remedy):
+        check(Single(), all_up)
