@@ -54,6 +54,8 @@ class Case:
     fairness: Fairness | None = None
     is_slow: bool = False
     """Whether ``--quick`` skips it."""
+    reduce: bool = False
+    """Whether the search uses the reductions, as with ``--reduce``."""
 
 
 @frozen
@@ -123,6 +125,7 @@ def _case(expected: Expected) -> Callable[..., Case]:
         *,
         length: int | None = None,
         slow: bool = False,
+        reduce: bool = False,
         timeouts: str | None = None,
         network: str | None = None,
         fairness: str | None = None,
@@ -139,6 +142,7 @@ def _case(expected: Expected) -> Callable[..., Case]:
             None if network is None else Network(network),
             None if fairness is None else Fairness.parsed(fairness),
             slow,
+            reduce,
         )
 
     return make

@@ -91,7 +91,9 @@ class Judgement:
 
 def check_case(case: Case) -> Report:
     """Search until the property of a case is decided."""
-    return _complete_check(_system(case), case.property, deadlock=False, stop_when_decided=True)
+    return _complete_check(
+        _system(case), case.property, deadlock=False, stop_when_decided=True, reduce=case.reduce
+    )
 
 
 def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:

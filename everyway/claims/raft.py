@@ -262,7 +262,8 @@ CLAIMS = (
             holds(Raft(**TURNS), raft.everybody_can_catch_up, "one candidate per term"),
             holds(Raft(), raft.everybody_can_catch_up, "any server may be a candidate", slow=True),
             holds(Raft(**TURNS), raft.log_matching, "one candidate per term"),
-            holds(Raft(entries=2, **TURNS), raft.log_matching, "2 entries", slow=True),
+            # With fewer terms, logs match even if followers ignore the term of the preceding entry.
+            holds(Raft(terms=3, entries=2, **TURNS), raft.log_matching, "3 terms", slow=True, reduce=True),
             holds(Raft(), raft.log_matching, "any server may be a candidate", slow=True),
         ),
         "Ongaro & Ousterhout 2014, section 5.3",

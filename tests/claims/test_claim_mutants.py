@@ -11,6 +11,7 @@ from mutants import MUTANTS, mutated
 from everyway.claims import CLAIMS, Case, Expected
 from everyway.claims.deciding import decide
 from everyway.explorer.safeguards import audit
+from everyway.models.raft_server import Server
 
 OPPOSITE = {
     Expected.HOLDS: Expected.VIOLATED,
@@ -71,3 +72,17 @@ def test_a_mutant_of_the_model_changes_the_result(claim, cases, monkeypatch):
             if decision.found not in (decision.expected, "unknown"):
                 return
     pytest.fail(f"{claim} comes out the same on every mutant: {tried}")
+
+
+class IgnoresPreviousTerm(Server):
+    def agrees_before(self, append):
+        return append.previous_index <= len(self.log)
+
+
+@pytest.mark.campaign
+@pytest.mark.slow
+def test_the_claim_of_log_matching_needs_the_check_of_the_previous_term():
+    (claim,) = [one for one in CLAIMS if one.id == "raft.log-matching"]
+    case = max(claim.cases, key=lambda case: case.subject.terms)
+    mutant = attrs.evolve(case, subject=mutated(case.subject, IgnoresPreviousTerm))
+    assert decide(mutant).found == "violated"
