@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
+from typing import Generic
 
-from attrs import evolve
+from attrs import evolve, frozen
 
 from everyway.explorer.control import prices
 from everyway.explorer.engine import Allowance, Search_co
@@ -15,13 +16,16 @@ from everyway.explorer.portfolio.routes import explicit_work
 from everyway.explorer.safeguards.stalls.held_timers import WaitingTimers, doubt_if_held, find_waiting_timers
 from everyway.explorer.safeguards.stalls.numbered_traffic import (
     NUMBERED_TRAFFIC,
-    confirmed_verdicts,
+    NumberedVerdicts,
+    confirm_verdicts,
     is_confirmed_error,
     may_lack_timeout,
     stalls_beside,
+    worlds_before_timeouts,
 )
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.machinery.property import Property
+from everyway.language.boundary import boundary_of
 from everyway.language.semantics.numbered_cycles import NumberedCycles
 from everyway.language.system import System
 from everyway.support.errors import ModelError
@@ -33,6 +37,17 @@ from .weakening import (
 )
 
 MAX_NUMBERED_SEARCHES = 4
+MAX_DELAYS = 3
+"""Each further search leaves out the timeouts in half of the remaining rounds within the boundary."""
+
+
+@frozen
+class _NumberedResult(Generic[Search_co]):
+    decision: Decision[Search_co] | None
+    """It has only the verdicts that count. None after an error of the model that does not count."""
+    rule: NumberedCycles
+    early_runs: Mapping[Property, Path]
+    """For some undecided promises, the run that does not count because it needs a timeout in an early round."""
 
 
 def decide_with_numbered_cycles(
@@ -47,17 +62,60 @@ def decide_with_numbered_cycles(
 
     The result is None after an error of the model that does not count.
     """
+    result = _search_and_confirm(first, system, rule, promises, search, allowance)
+    decision = result.decision
+    is_within = boundary_of(system)
+    for _ in range(MAX_DELAYS):
+        latest = result.decision or first
+        worlds = [world for run in result.early_runs.values() for world in worlds_before_timeouts(run)]
+        if not worlds or is_within is None or _has_ended_check(latest):
+            break
+        delayed = latest.search.time_limit.try_call(partial(result.rule.delayed, worlds, is_within))
+        if delayed is None:
+            break
+        result = _search_and_confirm(first, system, delayed, result.early_runs, search, allowance)
+        if result.decision is not None:
+            decision = _with_later_runs(decision, result.decision)
+    return decision
+
+
+def _has_ended_check(decision: Decision[Search_co]) -> bool:
+    """Return whether a search has failed its audit, run out of time or been interrupted. The report must say so."""
+    return bool(decision.audit.difference or decision.search.time_limit.reason)
+
+
+def _with_later_runs(earlier: Decision[Search_co] | None, later: Decision[Search_co]) -> Decision[Search_co]:
+    """Add the verdicts of a search with delayed timeouts. A shorter run may need a timeout that it has left out."""
+    verdicts = [evolve(verdict, is_shortest=False) for verdict in later.verdicts]
+    if earlier is None:
+        return later.with_verdicts(verdicts)
+    reported, other = (later, earlier) if _has_ended_check(later) else (earlier, later)
+    return _with_work_of(reported, other).with_verdicts([*earlier.verdicts, *verdicts])
+
+
+def _with_work_of(reported: Decision[Search_co], other: Decision[Search_co]) -> Decision[Search_co]:
+    """Add the work of another search, because the caller counts only the one that is reported."""
+    return reported.with_more_work(other.work_beyond + explicit_work(other.search))
+
+
+def _search_and_confirm(
+    first: Decision[Search_co],
+    system: System,
+    rule: NumberedCycles,
+    promises: Collection[Property],
+    search: Callable[[System], Decision[Search_co]],
+    allowance: Allowance,
+) -> _NumberedResult[Search_co]:
     work = 0.0
     for searches in itertools.count(1):  # further fields may grow after the new timeouts
         numbered = system.with_numbered_cycles(rule)
         try:
             decision = search(numbered)
         except ModelError as error:
-            if first.search.time_limit.try_call(
-                partial(is_confirmed_error, numbered, schedule_of_error(error))
-            ):
+            run = schedule_of_error(error)
+            if first.search.time_limit.try_call(partial(is_confirmed_error, numbered, error, run)):
                 raise
-            return None
+            return _NumberedResult(None, rule, dict.fromkeys(promises, run))
         fired_within = rule.fired
         may_ignore = bool if searches < MAX_NUMBERED_SEARCHES else None
         timers = find_waiting_timers(
@@ -80,10 +138,10 @@ def decide_with_numbered_cycles(
             verdict for verdict in decision.verdicts if verdict.has_stalled or verdict.property in with_run
         )
     expansions = rule.expansions
-    confirm_verdicts = partial(confirmed_verdicts, numbered, decision.search, decision.verdicts)
-    confirmed = decision.search.time_limit.try_call(confirm_verdicts) or ()
+    confirm = partial(confirm_verdicts, numbered, decision.search, decision.verdicts)
+    confirmed, early_runs = decision.search.time_limit.try_call(confirm) or NumberedVerdicts([], {})
     work += prices.LOOKAHEAD_EXPANSION * (rule.expansions - expansions)
-    return decision.with_verdicts(confirmed).with_more_work(work)
+    return _NumberedResult(decision.with_verdicts(confirmed).with_more_work(work), rule, early_runs)
 
 
 def combine_searches(
@@ -121,12 +179,11 @@ def combine_searches(
         rest = rest.with_verdicts(map(without_stall, rest.verdicts))
     if second is None:
         return rest
-    is_second_reported = verdicts or second.audit.difference or second.search.time_limit.reason
+    is_second_reported = verdicts or _has_ended_check(second)
     reported, other = (second, rest) if is_second_reported and not rest.audit.difference else (rest, second)
     if has_pass:
         system.applied_rules.add(NUMBERED_TRAFFIC)
         reported = evolve(reported, applied_rules=reported.applied_rules | {NUMBERED_TRAFFIC})
     verdicts |= {verdict.property: verdict for verdict in rest.verdicts}
     reported = reported.with_verdicts(verdicts[verdict.property] for verdict in first.verdicts)
-    # The caller counts only the search that is reported.
-    return reported.with_more_work(other.work_beyond + explicit_work(other.search))
+    return _with_work_of(reported, other)

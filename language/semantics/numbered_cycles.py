@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress
 from functools import cache, cached_property, lru_cache, partial
-from itertools import islice
+from itertools import islice, takewhile
 from typing import Any
 
 from attrs import evolve
@@ -31,7 +31,7 @@ from .handler_outcome import HandlerOutcome
 from .livelocks import STEPS_PER_EXPANSION, BottomComponent
 from .retry_cycles import MAX_CACHED_WORLDS, Expansion, HeldTimeout, ReleaseOrder, Steps
 from .shape_cycles import MESSAGES_PER_STEP, ShapeCycle, ShapeGraph
-from .shapes import GrowingFields, owned_values, owner_of, without_numbers
+from .shapes import GrowingFields, OwnedField, owned_values, owner_of, without_numbers
 from .timeout_steps import (
     NO_TIMERS,
     CycleTimers,
@@ -113,7 +113,7 @@ class NumberedCycles:
 
     def ignored_in(self, world: World) -> GrowingFields:
         """Return the fields that grow in the cycles in which the timeouts of a world fire."""
-        cycles = [cycle for cycle in self._cycles(_relevant_part(world)) if not cycle.is_exact]
+        cycles = self._inexact_cycles(world)
         return self.growing.changing_in([member for cycle in cycles for member in cycle.component.worlds])
 
     def _find_timers(self, world: World) -> CycleTimers:
@@ -145,6 +145,9 @@ class NumberedCycles:
         if (livelock := self._livelock_of(world)) is not None:
             yield livelock
         yield from self._retries.cycles(world)
+
+    def _inexact_cycles(self, world: World) -> list[ShapeCycle]:
+        return [cycle for cycle in self._cycles(_relevant_part(world)) if not cycle.is_exact]
 
     def _classify(self, world: World) -> tuple[list[HandlerOutcome], list[HandlerOutcome]] | None:
         """Return the timeouts that may fire first and those that are held; None if ordinary steps go first."""
@@ -209,7 +212,7 @@ class NumberedCycles:
 
     def _find_growth(self, world: World) -> GrowingFields:
         with suppress(ModelError):
-            end = self._livelocks.end_of_fair_run(world)
+            *_, end = self._livelocks.fair_worlds(world)
             if self.growing and self._classify(end) is not None:
                 return self._retries.find_growth(end, self.growing)
             run = self._livelocks.random_worlds(end, GROWTH_RUN_STEPS)
@@ -218,6 +221,28 @@ class NumberedCycles:
                 return growing
             return self._retries.find_growth(run[-1], self.growing)
         return GrowingFields()
+
+    def delayed(self, worlds: Iterable[World], is_within: Callable[[World], bool]) -> NumberedCycles | None:
+        """Return a rule under which the timeouts of some worlds wait until the fields are halfway to a boundary.
+
+        The other half is left for the steps after a timeout. The result is None if no field has room to rise.
+        """
+        min_sizes: dict[OwnedField, float] = {}
+        for world in worlds:
+            for cycle in self._inexact_cycles(world):
+                run = cycle.graph.fair_worlds(cycle.start, GROWTH_RUN_STEPS)
+                observed = (evolve(one, memory=world.memory) for one in run)  # a boundary may read observers
+                with suppress(ModelError):
+                    for field, sizes in self.growing.rising_sizes(takewhile(is_within, observed)).items():
+                        halfway = sizes[len(sizes) // 2]
+                        min_sizes[field] = min(halfway, min_sizes.get(field, halfway))
+        growing = self.growing | GrowingFields(min_sizes=frozenset(min_sizes.items()))
+        return None if growing == self.growing else self.ignoring(growing)
+
+    def delays_timeout_in(self, worlds: Iterable[World]) -> bool:
+        """Return whether a timeout waits in one of some worlds only because this rule is ``delayed``."""
+        undelayed = self.ignoring(GrowingFields(self.growing.addresses))
+        return any(self.timers(world) != undelayed.timers(world) for world in worlds)
 
     # Confirming the guess.
 
@@ -230,16 +255,15 @@ class NumberedCycles:
 
     def runs_before_timeouts(self, world: World) -> Iterator[Iterator[World]]:
         """Yield a random run through each numbered cycle in which the timeouts of a world fire. It may be endless."""
-        for cycle in self._cycles(_relevant_part(world)):
-            if not cycle.is_exact:
-                yield (after for _, after in cycle.graph.random_run(cycle.start))
+        for cycle in self._inexact_cycles(world):
+            yield (after for _, after in cycle.graph.random_run(cycle.start))
 
     def later_rounds(self, world: World) -> Iterable[list[Action]]:
         """Return the successive parts of a run that postpones the timeouts of a world. They may fire after each part.
 
         Outside a numbered cycle there is nothing to wait for, and the only part is empty.
         """
-        cycles = [cycle for cycle in self._cycles(_relevant_part(world)) if not cycle.is_exact]
+        cycles = self._inexact_cycles(world)
         return islice(cycles[-1].detour(POSTPONING_STEPS), MAX_LATER_ROUNDS) if cycles else [[]]
 
     def confirms_all(self) -> bool:

@@ -133,6 +133,8 @@ class ShapeGraph:
         sample = list(dict.fromkeys(self._fair_run(world)))
         if not self._edges(sample[-1]):
             return None
+        if self._growing.starts_too_small(self.fair_worlds(world)):
+            return None
         predecessors = self._complete(sample)
         self._spend(len(sample) // SHAPES_PER_EXPANSION)
         if predecessors is None or not _all_reach(self._shape(sample[0]), predecessors):
@@ -144,9 +146,10 @@ class ShapeGraph:
         is_exact = set(sample).issuperset(target for _, target in edges)
         return ShapeCycle(self, world, frozenset(predecessors), labels, component, is_exact)
 
-    def end_of_fair_run(self, world: World) -> World:
-        """Return the last world of the run with which the sample of a world begins."""
-        return list(self._fair_run(world))[-1].world
+    def fair_worlds(self, world: World, steps: int = FAIR_RUN_STEPS) -> Iterator[World]:
+        """Yield the worlds of the run with which the sample of a world begins."""
+        for vertex in self._fair_run(world, steps):
+            yield vertex.world
 
     def actions_ahead(self, world: World) -> Iterator[Action]:
         """Yield an action for each label that is enabled in that run. Worlds are expanded only as needed."""
@@ -183,12 +186,12 @@ class ShapeGraph:
         self._actions.setdefault(label, action)
         return label
 
-    def _fair_run(self, world: World) -> Iterator[_Vertex]:
+    def _fair_run(self, world: World, steps: int = FAIR_RUN_STEPS) -> Iterator[_Vertex]:
         """Yield the vertices of a run that always takes the step whose label was least recently taken."""
         vertex = self._vertex(world)
         yield vertex
         taken_at: defaultdict[int, int] = defaultdict(int)
-        for step in range(1, FAIR_RUN_STEPS + 1):
+        for step in range(1, steps + 1):
             if not (edges := self._edges(vertex)):
                 return
             label, vertex = min(edges, key=lambda edge: taken_at[edge[0]])

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
 from functools import lru_cache
 from numbers import Real
@@ -22,6 +22,7 @@ from attrs import frozen
 from everyway.language.message import Envelope, NodeId
 from everyway.language.reads import Read
 from everyway.language.world import Roster, World
+from everyway.support.old_pickles import unpickled_with_defaults
 
 from .bound import record_fields, size_of
 
@@ -67,11 +68,17 @@ class FieldOwner(NamedTuple):
     is_cell: bool = False
 
 
+OwnedField = tuple[FieldOwner, Address]
+
+
+@unpickled_with_defaults
 @frozen(cache_hash=True)
 class GrowingFields:
     """The fields of a world that grow. Of a record or a map, only the entries that grow are included."""
 
     addresses: frozenset[tuple[FieldOwner, frozenset[Address]]] = frozenset()
+    min_sizes: frozenset[tuple[OwnedField, float]] = frozenset()
+    """A world is in no cycle while a field is still rising to such a size. Usually there are none."""
 
     @classmethod
     def of(cls, run: Sequence[World]) -> GrowingFields:
@@ -90,7 +97,33 @@ class GrowingFields:
         merged = dict(self.addresses)
         for owner, addresses in other.addresses:
             merged[owner] = addresses.union(merged.get(owner, ()))
-        return GrowingFields(frozenset(merged.items()))
+        return GrowingFields(frozenset(merged.items()), self.min_sizes | other.min_sizes)
+
+    def rising_sizes(self, run: Iterable[World]) -> dict[OwnedField, list[float]]:
+        """Return the successive sizes of each field that rises in a run, and never falls."""
+        sizes: defaultdict[OwnedField, list[float]] = defaultdict(list)
+        for world in run:
+            for field, size in self._sizes_in(world).items():
+                if size not in sizes[field][-1:]:
+                    sizes[field].append(size)
+        return {field: seen for field, seen in sizes.items() if len(seen) > 1 and seen == sorted(seen)}
+
+    def starts_too_small(self, run: Iterable[World]) -> bool:
+        """Return whether a field that rises in a run begins below one of its ``min_sizes``."""
+        if not self.min_sizes:
+            return False
+        rising = self.rising_sizes(run)
+        return any(field in rising and rising[field][0] < size for field, size in self.min_sizes)
+
+    def _sizes_in(self, world: World) -> dict[OwnedField, float]:
+        """Return the size of each field in a world. Of several messages, the largest counts."""
+        addresses = dict(self.addresses)
+        sizes: dict[OwnedField, float] = {}
+        for owner, value in owned_values(world):
+            for address in addresses.get(owner, ()):
+                size = size_of(_part_at(value, address))
+                sizes[owner, address] = max(size, sizes.get((owner, address), 0))
+        return sizes
 
     def changing_in(self, worlds: Sequence[World]) -> GrowingFields:
         """Return those of the fields that have several values in some worlds."""

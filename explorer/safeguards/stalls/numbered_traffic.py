@@ -10,6 +10,9 @@ verdict of that search counts only if
 
 Any other promise keeps the verdict of the first search, which names the starved timer. An error of the model
 counts under the last two conditions.
+
+A search returns only its first run, so one that fails the last condition may hide a longer one that meets it. The
+search is then repeated without the timeouts of the early rounds. Only its runs can count, and never a pass.
 """
 
 from __future__ import annotations
@@ -17,17 +20,19 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Sequence
 from contextlib import suppress
 from functools import cache
-from typing import cast
+from itertools import pairwise
+from typing import NamedTuple, cast
 
 from everyway.explorer.engine import Explored
 from everyway.explorer.verdict import Outcome, Path, Verdict, Waits
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.message_reads import record_reads
-from everyway.invariants.machinery.property import Property
+from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import without_boundary
 from everyway.language.finding import Finding
 from everyway.language.handler import message_types
 from everyway.language.semantics.due_timeouts import timer_of
+from everyway.language.semantics.numbered_cycles import NumberedCycles
 from everyway.language.semantics.shapes import GrowingFields
 from everyway.language.semantics.timeout_steps import running_timeouts
 from everyway.language.system import System
@@ -73,8 +78,15 @@ def _reads_growing_field(
     return any(growing.is_seen_by(read, system.roster) for read in recorder.reads)
 
 
-def confirmed_verdicts(system: System, search: Explored, verdicts: Iterable[Verdict]) -> list[Verdict]:
-    """Return those verdicts of a search with numbered cycles that count."""
+class NumberedVerdicts(NamedTuple):
+    """The verdicts of a search with numbered cycles that count, and the runs that need a timeout in an early round."""
+
+    confirmed: list[Verdict]
+    early_runs: dict[Property, Path]
+
+
+def confirm_verdicts(system: System, search: Explored, verdicts: Iterable[Verdict]) -> NumberedVerdicts:
+    """Test the verdicts of a search with numbered cycles."""
     from everyway.explorer.liveness.pending import StoredGraph  # it imports NumPy
 
     from .postponement import PostponedRun
@@ -88,31 +100,60 @@ def confirmed_verdicts(system: System, search: Explored, verdicts: Iterable[Verd
     def all_worlds() -> list[World]:
         return [graph.world(number) for number in range(search.statistics.states)]
 
-    def is_confirmed(verdict: Verdict) -> bool:
-        run = (verdict.unconfirmed.verdict if verdict.unconfirmed else verdict).path
+    def may_count(verdict: Verdict, run: Path | None) -> bool:
         if run is None and verdict.outcome is Outcome.UNKNOWN and not verdict.rests_on_boundary:
             return False  # a limit has stopped the search
+        if _rests_on_delay(verdict, rule):
+            return False
         worlds = all_worlds() if run is None else [cast(World, visit.state) for visit in run]
         if _reads_growing_field(system, verdict.property, rule.growing, worlds):
             return False
-        if run is None:
-            return confirms_all()
-        before_timeouts = [at for at, visit in enumerate(run[1:]) if visit.action.ignored_fields]
-        if not all(rule.confirms(worlds[at]) for at in before_timeouts):
-            return False
-        # The run of a starved timer claims nothing about the promise.
-        return verdict.waits is Waits.STARVED or PostponedRun(system, run).has_same_verdict(verdict.property)
+        return confirms_all() if run is None else all(map(rule.confirms, worlds_before_timeouts(run)))
 
-    return list(filter(is_confirmed, verdicts))
+    tested = NumberedVerdicts([], {})
+    for verdict in verdicts:
+        run = _with_run(verdict).path
+        if not may_count(verdict, run):
+            continue
+        is_starved = verdict.waits is Waits.STARVED  # its run claims nothing about the promise
+        if run is None or is_starved or PostponedRun(system, run).has_same_verdict(verdict.property):
+            tested.confirmed.append(verdict)
+        else:
+            tested.early_runs[verdict.property] = run
+    return tested
 
 
-def is_confirmed_error(system: System, run: Path) -> bool:
+def _with_run(verdict: Verdict) -> Verdict:
+    return verdict.unconfirmed.verdict if verdict.unconfirmed else verdict
+
+
+def _rests_on_delay(verdict: Verdict, rule: NumberedCycles) -> bool:
+    """Return whether a verdict may be due to the timeouts that a ``delayed`` rule leaves out."""
+    if not rule.growing.min_sizes:
+        return False
+    shown = _with_run(verdict)
+    if shown.path is None or verdict.waits is Waits.STARVED:
+        return True
+    is_lockout = shown.stall is not None and bool(shown.stall.region)  # its search includes the later rounds
+    if verdict.property.kind is not PropertyKind.TEMPORAL or is_lockout:
+        return False
+    # A run that stays in the early rounds for ever is unfair to the timeout.
+    end = shown.path[-1:] if shown.loop is None else shown.path[shown.loop :]
+    return rule.delays_timeout_in(cast(World, visit.state) for visit in end)
+
+
+def worlds_before_timeouts(run: Path) -> list[World]:
+    """Return the states of a run in which it takes the timeout of a numbered cycle."""
+    return [cast(World, before.state) for before, visit in pairwise(run) if visit.action.ignored_fields]
+
+
+def is_confirmed_error(system: System, error: ModelError, run: Path) -> bool:
     """Return whether an error of a search with numbered cycles counts. Its run is empty unless a step has raised it."""
     from .postponement import PostponedRun
 
     rule = system.numbered_cycles
     assert rule is not None
-    return bool(rule.fired) and rule.confirms_all() and PostponedRun(system, run).has_error()
+    return bool(rule.fired) and PostponedRun(system, run).has_error(error) and rule.confirms_all()
 
 
 def stalls_beside(verdict: Verdict, system: System, timers: Container[Timer]) -> bool:

@@ -9,8 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import suppress
-from itertools import chain, pairwise, takewhile
-from typing import cast
+from itertools import chain, takewhile
 
 from everyway.explorer.control import prices
 from everyway.explorer.control.deadline import try_until
@@ -24,11 +23,11 @@ from everyway.language.boundary import bound_of, own_boundary
 from everyway.language.semantics.runs import ignored_fields
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
-from everyway.language.world import World
 from everyway.support.errors import ModelError
 
 from .fair_runs import fair_steps
 from .loops import LoopSearch, repeat
+from .numbered_traffic import worlds_before_timeouts
 from .waiting_runs import EnabledStep, WaitSemantics
 
 MIN_INCREASES = 2_000
@@ -90,21 +89,20 @@ def persists(verdict: Verdict, system: TransitionSystem, time_limit: TimeLimit, 
 def traffic_persists(path: Path, system: TransitionSystem, largest: float) -> bool:
     """Return whether the numbered cycles in which the timeouts of a run fire outlast the largest number in a model.
 
-    If such traffic ends, the late timeout waits for its end, and the run is none of the model.
+    If such traffic ends, the late timeout waits for its end, and the model has no such run.
     """
     growing = ignored_fields(visit.action for visit in path)
     if not growing or largest <= CONFIRMED_NUMBER:
         return True
     assert isinstance(system, System)
     rule = system.new_numbered_cycles(growing)
-    worlds = [cast(World, before.state) for before, visit in pairwise(path) if visit.action.ignored_fields]
 
     def work_so_far() -> float:
         return prices.LOOKAHEAD_EXPANSION * rule.expansions
 
     def are_all_long() -> bool:
         with suppress(ModelError):
-            runs = chain.from_iterable(map(rule.runs_before_timeouts, worlds))
+            runs = chain.from_iterable(map(rule.runs_before_timeouts, worlds_before_timeouts(path)))
             return all(_keeps_rising(run, system, work_so_far, INCREASES_PER_ITEM * largest) for run in runs)
         return False
 

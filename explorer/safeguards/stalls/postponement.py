@@ -22,7 +22,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import without_boundary
 from everyway.language.action import Action
 from everyway.language.semantics.bound import NO_BOUNDARY
-from everyway.language.semantics.runs import follow, likely_steps, similarity, trigger_of
+from everyway.language.semantics.runs import follow, likely_steps, similarity, steps_to_match, trigger_of
 from everyway.language.system import System
 from everyway.language.transition_system import short_lookahead, with_bound
 from everyway.language.world import World
@@ -60,17 +60,20 @@ class PostponedRun:
             return self._has_replay(lambda _, step: test.is_violated(step))
         return self._also_lacks_progress(prop)
 
-    def has_error(self) -> bool:
-        """Return whether the model raises an error at the end of a replay, as it does at the end of the run."""
+    def has_error(self, error: ModelError) -> bool:
+        """Return whether the line that raises an error at the end of the run also does so at the end of a replay.
+
+        The error may lie some steps further, where the exact look-ahead for late timeouts meets it.
+        """
 
         def raises(position: int, step: Path) -> bool:
             if position < len(self._run) - 1:
                 return False
             try:
                 with short_lookahead(self._system):
-                    list(self._system.steps(cast(World, step[-1].state)))
-            except ModelError:
-                return True
+                    list(steps_to_match(self._system, step[-1].state))
+            except ModelError as later:
+                return (later.file, later.line) == (error.file, error.line)
             return False
 
         return self._has_replay(raises)

@@ -140,3 +140,78 @@ def test_an_error_that_recurs_in_some_later_rounds_counts():
 def test_replays_that_reach_their_limit_confirm_nothing(monkeypatch):
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.postponement.MAX_ALTERNATIVE_STEPS", 0)
     assert check(Probation(Worker(lambda n: n % 7 > 0)), STAYS, bound=BOUND).outcome is Outcome.UNKNOWN
+
+
+class Refusing(Worker):
+    """It is evicted in every round, but takes one more step if it is healthy."""
+
+    @on(Admit)
+    def join(self):
+        return self.send(self.id, Evict())
+
+
+class RefusingAndRaising(Refusing, Raising): ...
+
+
+def audited_number(verdict):
+    [number] = [visit.state["worker"].n for visit in verdict.path[1:] if visit.action.ignored_fields]
+    return number
+
+
+@pytest.mark.parametrize("engine", ["auto", "reference"])
+def test_a_run_that_needs_an_early_round_hides_no_longer_one(engine):
+    model = Probation(Refusing(lambda n: n > 2))
+    safety, goal = check(model, PROMISES[:2], bound="worker.n=4", engine=engine).verdicts
+    assert (safety.outcome, audited_number(safety), safety.is_shortest) == (Outcome.VIOLATED, 3, False)
+    assert (goal.outcome, audited_number(goal)) == (Outcome.HOLDS, 3)
+
+
+def test_a_stall_that_needs_an_early_round_hides_no_later_one():
+    stays = recoverable(lambda world: world["worker"].status != "evicted", name="stays")
+    report = check(Probation(Refusing(lambda n: n > 0)), stays, bound=BOUND)
+    [verdict] = report.verdicts
+    assert (verdict.has_stalled, audited_number(verdict.unconfirmed.verdict)) == (True, 1)
+    assert report.unconfirmed_trace(verdict).stall == verdict.why
+
+
+def test_an_error_that_needs_an_early_round_hides_no_later_one():
+    with pytest.raises(ModelError, match="evicted") as raised:
+        verdicts_on(RefusingAndRaising(lambda n: n > 0))
+    assert raised.value.run[0] == "worker: beat"
+
+
+def test_another_error_in_the_later_rounds_is_reported_in_place_of_the_early_one():
+    class AlwaysRaising(Worker):
+        @on(Audit)
+        def judge(self, audit):
+            if audit.n == 0:
+                raise ValueError("too early")
+            raise ValueError("too late")
+
+    with pytest.raises(ModelError, match="too late"):
+        verdicts_on(AlwaysRaising(bool))
+
+
+def test_an_error_counts_if_the_lookahead_of_another_timer_meets_it():
+    class Reminding(Raising):
+        @timeout(awaiting="id")
+        def remind(self):
+            if self.status == "audited":
+                return self.become(status="reminded")
+
+    with pytest.raises(ModelError, match="evicted"):
+        verdicts_on(Reminding(lambda n: False))
+
+
+def test_a_loop_in_the_early_rounds_is_unfair_to_a_delayed_timeout():
+    @frozen
+    class Idling(Raising):
+        is_idle: bool = durable(False)
+
+        @choice
+        def beat(self):
+            yield self.become(n=self.n + 1)
+            yield self.become(is_idle=not self.is_idle)
+
+    [verdict] = check(Probation(Idling(lambda n: n > 0)), PROMISES[2], bound=BOUND).verdicts
+    assert (verdict.outcome, verdict.waits) == (Outcome.UNKNOWN, Waits.STARVED)
