@@ -14,6 +14,7 @@ from everyway.explorer.conclusion.bound_trial import (
     TrialResult,
     assumes_endless_traffic,
     may_traffic_end,
+    needs_endless_traffic,
     try_bound,
 )
 from everyway.explorer.control.stop_reason import StopReason
@@ -74,6 +75,17 @@ def log_growth(note: GrowthNote) -> None:
     logging.getLogger("everyway").warning(text, extra={"may_never_end": True})
 
 
+def _with_assumption(error: ModelError, growth: Growth) -> ModelError:
+    """Return an error whose run needs a timeout beside endless traffic, with the way to search on."""
+    remark = (
+        f"This assumes that {growth.name} grows for ever. If it has an end, give a high limit to search on: "
+        '--max-states 100M, or max_states="100M".'
+    )
+    extended = type(error).with_remark(error, remark)
+    extended.__cause__ = error.__cause__
+    return extended
+
+
 class TrialOfGrowth:
     """Tries the advised bound beside one search, and keeps the failure that it finds.
 
@@ -87,8 +99,8 @@ class TrialOfGrowth:
         self._check = check
         self._began = began
         self._accepts_stall = accepts_stall
-        self._stalls: dict[str, Verdict] = {}
-        """By the name of their property, the stalls within the bound, whether or not they last."""
+        self._doubts: dict[str, Verdict] = {}
+        """By the name of their property, the undecided verdicts whose run is a failure if the counter has no end."""
         self._tried: Growth | None = None
         self._failure: Report | ModelError | None = None
         self.has_lasting_stall = False
@@ -115,13 +127,13 @@ class TrialOfGrowth:
         return self._failure
 
     def with_stall(self, verdict: Verdict) -> Verdict:
-        """Add the run of a stall to a verdict that a limit has left undecided. That limit remains its reason."""
-        stall = self._stalls.get(verdict.property.name)
-        if stall is None or verdict.outcome is not Outcome.UNKNOWN or verdict.unconfirmed is not None:
+        """Add the trial's unconfirmed run to a verdict that a limit has left undecided. That limit stays its reason."""
+        doubt = self._doubts.get(verdict.property.name)
+        if doubt is None or verdict.outcome is not Outcome.UNKNOWN or verdict.unconfirmed is not None:
             return verdict
-        why = f"{stall.why}, but it may progress later"
+        why = f"{doubt.why}, but it may progress later" if doubt.has_stalled else doubt.why
         return evolve(
-            verdict, why=why, unconfirmed=stall.unconfirmed, waits=stall.waits, undecided_by=UndecidedBy.LIMIT
+            verdict, why=why, unconfirmed=doubt.unconfirmed, waits=doubt.waits, undecided_by=UndecidedBy.LIMIT
         )
 
     def run(
@@ -149,7 +161,7 @@ class TrialOfGrowth:
             return None
 
         def announce(stall: Verdict) -> None:
-            self._stalls[stall.property.name] = stall  # Ctrl-C may end the trial while it follows the stall
+            self._doubts[stall.property.name] = stall  # Ctrl-C may end the trial while it follows the stall
             if on_note is not None:
                 on_note(GrowthNote(growth, check.system, pending_stall=stall))
 
@@ -164,11 +176,15 @@ class TrialOfGrowth:
         except ModelError as error:  # the paused search would take it for an error in its own state
             path = schedule_of_error(error)
             if not may_traffic_end(check.with_added_bound(growth.bound), path):
-                self._failure = error
                 self.is_guess = assumes_endless_traffic(path)
+                self._failure = _with_assumption(error, growth) if self.is_guess else error
             return None
-        if trial.result is TrialResult.STALL:
-            self._stalls = {one.property.name: one for one in trial.conclusion.verdicts if one.has_stalled}
+        if trial.result in (TrialResult.STALL, TrialResult.TRAFFIC):
+            self._doubts = {
+                verdict.property.name: verdict
+                for verdict in trial.conclusion.verdicts
+                if verdict.has_stalled or needs_endless_traffic(verdict)
+            }
         if trial.result.is_failure:
             self._failure = self._report_of(trial, growth)
             self.is_guess = trial.result is not TrialResult.VIOLATION

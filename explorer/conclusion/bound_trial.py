@@ -9,7 +9,7 @@ only if they *last*: the counter must outlast the largest number in the model (`
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from enum import Enum, auto
 
 from attrs import evolve, frozen
@@ -21,7 +21,7 @@ from everyway.explorer.engine import Allowance, Explored, stopping_at_work
 from everyway.explorer.growth.largest_number import largest_number
 from everyway.explorer.mistakes.vacuity import established
 from everyway.explorer.portfolio import PORTFOLIO
-from everyway.explorer.verdict import Outcome, Path, Verdict
+from everyway.explorer.verdict import Outcome, Path, Unconfirmed, Verdict
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.runs import ignored_fields
@@ -99,9 +99,6 @@ def try_bound(
     result = TrialResult.UNDECIDED
     if not decision.audit.difference:
         result = _result_of(bounded, search, verdicts, on_stall, accepts_stall=accepts_stall)
-        if not result.is_failure and _counterexamples(conclusion.verdicts):
-            result = TrialResult.TRAFFIC
-            verdicts = conclusion.verdicts  # the run is shown, with its condition
     if StopReason.INTERRUPT in (search.stopped_by, search.time_limit.reason) or is_interrupted():
         raise KeyboardInterrupt
     verdicts = tuple(_without_bound(verdict, bounded.bound) for verdict in verdicts)
@@ -126,11 +123,21 @@ def may_traffic_end(check: Check, path: Path) -> bool:
 def _unless_traffic_ends(check: Check, verdict: Verdict) -> Verdict:
     if verdict.path is None or not may_traffic_end(check, verdict.path):
         return verdict
-    return Verdict(verdict.property, Outcome.UNKNOWN, why="it depends on whether the numbered steps ever end")
+    if verdict.outcome is not Outcome.VIOLATED:
+        return Verdict(verdict.property, Outcome.UNKNOWN, why="reached if the counter has no end")
+    assert isinstance(check.system, System)
+    run = Unconfirmed(evolve(verdict, is_shortest=False), check.system.copy_bound)
+    return Verdict(
+        verdict.property, Outcome.UNKNOWN, why="violated if the counter has no end", unconfirmed=run
+    )
 
 
-def _counterexamples(verdicts: Sequence[Verdict]) -> list[Path]:
-    return [verdict.path for verdict in verdicts if verdict.outcome is Outcome.VIOLATED and verdict.path]
+def needs_endless_traffic(verdict: Verdict) -> bool:
+    """Return whether an undecided verdict has a counterexample with a timeout in a numbered cycle."""
+    if verdict.unconfirmed is None:
+        return False
+    run = verdict.unconfirmed.verdict
+    return run.outcome is Outcome.VIOLATED and run.stall is None and assumes_endless_traffic(run.path or ())
 
 
 def _result_of(
@@ -141,7 +148,7 @@ def _result_of(
     *,
     accepts_stall: bool,
 ) -> TrialResult:
-    if runs := _counterexamples(verdicts):
+    if runs := [verdict.path for verdict in verdicts if verdict.outcome is Outcome.VIOLATED and verdict.path]:
         return (
             TrialResult.LASTING_TRAFFIC if all(map(assumes_endless_traffic, runs)) else TrialResult.VIOLATION
         )
@@ -155,6 +162,8 @@ def _result_of(
             if persists(verdict, check.system, search.time_limit, largest):
                 return TrialResult.LASTING_STALL
         return TrialResult.STALL
+    if any(map(needs_endless_traffic, verdicts)):
+        return TrialResult.TRAFFIC
     if all(verdict.outcome is Outcome.HOLDS for verdict in verdicts):
         return TrialResult.NO_FAILURE
     return TrialResult.UNDECIDED

@@ -10,7 +10,12 @@ from attrs import field, frozen
 from everyway.support.errors import UsageError
 from everyway.support.quantity import Count, Duration, Size, parse_count, parse_duration, parse_size
 
-DEFAULT_MAX_STATES = 20_000_000
+
+class _DefaultCount(int):
+    """A default, which can be told apart from the same number given by the user."""
+
+
+DEFAULT_MAX_STATES: int = _DefaultCount(20_000_000)
 """Default state limit: stops an unbounded model before it exhausts memory."""
 
 DEFAULT_WITHIN_SECONDS = 60.0
@@ -65,8 +70,8 @@ class Limits:
 
     @property
     def has_own_max_states(self) -> bool:
-        """Whether the limit on states is not the default. A check then searches on where it would end early."""
-        return self.max_states != DEFAULT_MAX_STATES
+        """Whether the user has chosen the limit on states. A check then searches on where it would end early."""
+        return not isinstance(self.max_states, _DefaultCount)
 
     def __str__(self) -> str:
         parts = []

@@ -49,6 +49,13 @@ class Upload(ew.Protocol):
         return [ew.eventually(lambda world: world["sender"].phase == "done", name="uploaded")]
 
 
+@pytest.fixture
+def short_runs(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_INCREASES", 100)
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_WORK", 0)
+    monkeypatch.setattr("everyway.language.semantics.numbered_cycles.STEPS_FOR_TIMEOUT", 100)
+
+
 class Limit(Enum):
     ROWS = 7_000
 
@@ -138,16 +145,46 @@ def test_a_number_may_be_computed_in_the_run(is_last, expected, is_in_promise):
     ],
     ids=str,
 )
-def test_a_run_either_ends_the_search_or_is_shown_at_once(monkeypatch, model, options, shown):
-    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_INCREASES", 100)
-    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_WORK", 0)
-    monkeypatch.setattr("everyway.language.semantics.numbered_cycles.STEPS_FOR_TIMEOUT", 100)
+def test_a_run_either_ends_the_search_or_is_shown_at_once(short_runs, model, options, shown):
     notes = []
     side = SideChecks(Check.of(model, **options), 0, notes.append, needs_one_failure=True)
     side.watch_growth(work=1, has_violation=False)
     assert side.ends_search(is_large=True) is (shown is None)
     assert [note.result for note in notes if note.run is not None] == ([] if shown is None else [shown])
     assert all(note.run.is_unconfirmed for note in notes if note.run is not None)
+
+
+def test_a_given_limit_counts_even_if_it_equals_the_default():
+    assert Check.of(Upload(), max_states="20M").limits.has_own_max_states
+    assert not Check.of(Upload(), max_seconds=60).limits.has_own_max_states
+
+
+@pytest.mark.slow
+def test_a_run_that_needs_endless_traffic_stays_in_the_report(short_runs):
+    report = ew.check(Upload(1_000, has_deadline=True), max_states=300)
+    verdict = report["aborted"]
+    assert (verdict.outcome, verdict.why) == (ew.Outcome.UNKNOWN, "violated if the counter has no end")
+    assert report.unconfirmed_trace(verdict).is_unconfirmed
+
+
+@pytest.mark.slow
+def test_an_error_that_needs_endless_traffic_says_how_to_search_on(short_runs):
+    class Impatient(Sender):
+        @ew.choice
+        def complain(self):
+            if self.phase == "aborted":
+                raise TimeoutError
+
+    class Failing(ew.Protocol):
+        def nodes(self):
+            return {"sender": Impatient(math.inf, has_deadline=True)}
+
+    with pytest.raises(ew.ModelError, match=r"assumes that sender\.sent grows for ever.*max_states"):
+        ew.check(
+            Failing(),
+            ew.always(lambda world: world["sender"].phase != "", name="has a phase"),
+            max_states=300,
+        )
 
 
 @pytest.mark.slow

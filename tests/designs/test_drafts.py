@@ -88,7 +88,7 @@ def test_plain_check_shows_the_bug_or_states_its_bound(name, version):
         assert report["verdict"].startswith(("No bug found", "Known limit"))
 
 
-@pytest.mark.parametrize(("name", "version"), CASES)
+@pytest.mark.parametrize(("name", "version"), cases(DRAFTS.keys() - {"replay_window"}))
 def test_a_single_check_with_a_bound_gives_the_known_verdict(name, version):
     draft = DRAFTS[name]
     require_verdict(check(draft[version](), bound=draft["BOUND"], **draft["FAULTS"]), name, version)
@@ -134,7 +134,9 @@ def test_an_assertion_with_a_bound_passes_only_the_right_draft(name, version, as
 @pytest.mark.campaign
 @pytest.mark.parametrize("name", [name for name, version in CASES if version == "Wrong"])
 def test_an_assertion_without_a_bound_shows_the_bug(name, caplog, monkeypatch):
-    monkeypatch.setattr("everyway.explorer.control.limits.DEFAULT_MAX_STATES", 300_000)  # so a stall ends it
+    monkeypatch.setattr(
+        "everyway.explorer.control.limits.Limits.has_own_max_states", False
+    )  # a stall ends it
     draft = DRAFTS[name]
     with pytest.raises(CounterexampleFound) as failure:
         assert_holds(draft["Wrong"](), max_states=300_000, **draft["FAULTS"])

@@ -12,7 +12,7 @@ from attrs import evolve
 from everyway.explorer.control.time_limit import TimeLimit
 from everyway.explorer.engines.bounded_search import schedule_of_error
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
-from everyway.explorer.verdict import Outcome, Path, Unconfirmed, Verdict, Visit
+from everyway.explorer.verdict import Outcome, Path, Unconfirmed, UndecidedBy, Verdict, Visit
 from everyway.invariants.machinery.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import without_boundary
@@ -45,7 +45,9 @@ class UnconfirmedError(ModelError):
 
 def needs_copies(verdict: Verdict) -> bool:
     """Return whether a promise is undecided because of the bound on copies."""
-    return verdict.unconfirmed is not None and verdict.unconfirmed.verdict.stall is None
+    if verdict.unconfirmed is None or verdict.undecided_by is UndecidedBy.LIMIT:
+        return False  # after a limit, the run is that of a tried bound
+    return verdict.unconfirmed.verdict.stall is None
 
 
 def has_reached_bound(system: TransitionSystem, rules: Container[Finding]) -> bool:
