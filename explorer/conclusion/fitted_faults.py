@@ -19,6 +19,7 @@ from attrs import evolve
 
 from everyway.explorer.check import Check
 from everyway.explorer.control.deadline import try_until
+from everyway.explorer.control.interrupts import is_interrupted
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engine import Allowance, Explored
@@ -59,7 +60,7 @@ class _MostFaults(NamedTuple):
 
 
 def faults_beyond_bound(check: Check, search: Explored | None = None) -> Iterator[Finding]:
-    """Yield a notice for each budget of a check that only runs beyond its bound use further.
+    """Yield a notice for each budget of which a run can spend more beyond the bound than within it.
 
     ``search`` is the complete search of the check, if there is one. A fault that never strikes has its own notice.
     """
@@ -90,7 +91,14 @@ def _without_other_faults(faults: Faults, kind: str) -> Faults:
 def _notice_for(check: Check, kind: str, budget: int, began: float) -> Finding | None:
     deadline = math.inf if check.limits.max_seconds is None else began + check.limits.max_seconds
     most = try_until(deadline, partial(_sample_runs, check.system, FAULTS[kind], budget))
-    return None if most is None else _count_within_bound(check, kind, budget, most, began)
+    if most is not None:
+        return _count_within_bound(check, kind, budget, most, began)
+    if is_interrupted():
+        return None
+    text = (
+        f"there was no time or memory left to test whether {budget} {FAULTS[kind].plural} fit into the bound"
+    )
+    return Finding(FAULTS_BEYOND_BOUND, text, rests_on=Basis.SAMPLE)
 
 
 def _sample_runs(system: System, kind: FaultKind, budget: int) -> _MostFaults:

@@ -113,3 +113,12 @@ def test_the_models_own_boundary_counts_as_a_bound():
 def test_a_search_corrects_the_count_of_the_random_runs(monkeypatch, in_all, expected):
     monkeypatch.setattr(fitted_faults, "_sample_runs", lambda *_: fitted_faults._MostFaults(0, in_all))
     assert notices_of(check(Retries(), ASKED, bound=BOUND, losses=5)) == expected
+
+
+def test_random_runs_that_are_cut_short_leave_no_strict_pass(monkeypatch):
+    monkeypatch.setattr(fitted_faults, "try_until", lambda *_: None)
+    report = check(Retries(), ASKED, bound=BOUND, losses=5, strict=True)
+    assert notices_of(report) == [
+        "there was no time or memory left to test whether 5 losses fit into the bound"
+    ]
+    assert report.fails_on_notices
