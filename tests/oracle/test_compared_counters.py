@@ -8,7 +8,9 @@ UNDECIDED = {"starved", "undecided"}
 AGREEING = {"pass": {"pass", "partial"}, "violated": {"violated", "stall"}, "error": {"error"}}
 """The answers within a bound, by the answer for the twin."""
 DEPTH_OF_PASS = 6
-IN_CI = (0, 11, 13)
+IN_CI = (0, 3, 11, 13)
+MUST_BE_FOUND = (3, 99, 110, 155, 199, 243, 279, 303, 310, 315, 325, 389, 399, 451, 467, 471)
+"""The first run needs a timeout in an early round, but a longer one does not. At 3, the look-ahead meets the error."""
 
 
 @pytest.mark.slow
@@ -21,5 +23,7 @@ def test_there_is_no_false_pass_and_no_false_violation(seed, record_property):
     answer, _ = answer_and_length(twins.counting, twins, bound=twins.bound)
     record_property("answers", f"{truth}: {answer}")
     assert answer in AGREEING[truth] | UNDECIDED
+    if seed in MUST_BE_FOUND:
+        assert answer not in UNDECIDED
     if twins.kind == "never":
         assert answer_up_to(length or DEPTH_OF_PASS, twins) in (truth, "undecided")

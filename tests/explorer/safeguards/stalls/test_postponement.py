@@ -192,17 +192,6 @@ def test_another_error_in_the_later_rounds_is_reported_in_place_of_the_early_one
         verdicts_on(AlwaysRaising(bool))
 
 
-def test_an_error_counts_if_the_lookahead_of_another_timer_meets_it():
-    class Reminding(Raising):
-        @timeout(awaiting="id")
-        def remind(self):
-            if self.status == "audited":
-                return self.become(status="reminded")
-
-    with pytest.raises(ModelError, match="evicted"):
-        verdicts_on(Reminding(lambda n: False))
-
-
 def test_a_loop_in_the_early_rounds_is_unfair_to_a_delayed_timeout():
     @frozen
     class Idling(Raising):
