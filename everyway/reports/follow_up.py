@@ -24,7 +24,7 @@ from .repair_wording import advise_on_failure
 from .wrong_variants import describe_missed_bug
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Frontier
+    from everyway.automatic.frontier.frontier import Break, Frontier
     from everyway.counterexamples.trace import Trace
 
 MIN_SPILLED_BYTES = 1 << 20
@@ -131,7 +131,7 @@ class FollowUp:
             return f"give a limit such as {example}"
         if limits.max_seconds is None:
             return f"raise {self._spell('--max-states')}"
-        return f"raise {self._spell('--max-states')} or {self._spell('--max-seconds')}"
+        return f"raise {self._spell('--max-states')} or the time limit"
 
     def _spell(self, setting: str) -> str:
         """Return an option as a keyword, if the advice is for Python."""
@@ -147,9 +147,18 @@ def _advise_on_frontier(frontier: Frontier) -> Iterator[str]:
         yield from advise_on_repairs(frontier)
     yield from recovery_lines(frontier)
     yield from advise_on_switches(frontier)
+    if (found := break_to_show(frontier)) is not None and _assumes_endless_counter(found):
+        yield "if the counter has an end, check with only --max-states 100M"
     needs_edit = any(finding.code == "crashes-not-tried" for finding in frontier.findings)
     if frontier.scope.undecided and frontier.outcome is Outcome.HOLDS and not needs_edit:
         yield SEARCH_LONGER
+
+
+def _assumes_endless_counter(found: Break) -> bool:
+    """Return whether a failure without faults may only be a long finite job that the bound has cut short."""
+    if found.combination.size or not found.check.bound:
+        return False
+    return found.verdict.has_stalled or assumes_endless_traffic(found.verdict.path or ())
 
 
 def advise_quick(system: TransitionSystem, *, in_python: bool) -> Iterator[str]:

@@ -8,6 +8,7 @@ from everyway.api.shown_breaks import breaks_to_show, bugs_to_show, is_confirmed
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing, plural
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer import Outcome, Waits
+from everyway.explorer.conclusion.bound_trial import assumes_endless_traffic
 from everyway.explorer.growth.largest_number import largest_number
 from everyway.explorer.safeguards.audit import AUDIT_FAILED
 from everyway.invariants.machinery.property import PropertyKind, claim_of
@@ -71,12 +72,14 @@ def _bugs(frontier: Frontier) -> Iterator[str]:
     smallest = broken.breaks[0]
     if first is broken.despite_repairs and fails_despite_repair(broken, smallest):
         first = smallest  # one clause describes both runs
-    repair = describe_effect_of_repair(broken, first)
+    condition = describe_effect_of_repair(broken, first)
+    if assumes_endless_traffic(first.verdict.path or ()):
+        condition += ", provided that the counter has no end"
     if is_confirmed(leading):
-        yield f"Bug found: {what_breaks([first], quoted(name))}{repair}"
+        yield f"Bug found: {what_breaks([first], quoted(name))}{condition}"
     else:  # the stall is drawn, so it comes first
         subject = "it" if claim_of(leading.verdict.property) == name else quoted(name)
-        yield f"Bug found: {_lack_of_progress(frontier, leading)}, and {what_breaks([first], subject)}{repair}"
+        yield f"Bug found: {_lack_of_progress(frontier, leading)}, and {what_breaks([first], subject)}{condition}"
     violated = [standing for standing in frontier.standings if standing.outcome is Outcome.VIOLATED]
     if others := [standing for standing in violated if claim_of(standing.property) != name]:
         yield f"also broken: {_names(others)}"

@@ -16,11 +16,14 @@ from everyway import (
     durable,
     eventually,
     leads_to,
+    never,
     recoverable,
     restart,
+    timeout,
     volatile,
 )
 from everyway.reports.dead_nodes import advise_on_repairs
+from everyway.reports.follow_up import FollowUp
 from everyway.reports.frontier_json import as_json, exit_code
 from everyway.reports.frontier_table import cell, columns, footnotes
 from everyway.reports.frontier_verdict import describe_outcome
@@ -178,4 +181,37 @@ def test_a_known_limit_says_whether_it_remains_after_a_restart(kind, printer, cl
     assert describe_outcome(with_open_cell) == (
         'Partly checked: wipes are undecided; known limit: 1 crash breaks "printed", as the model declares; '
         f"{clause}nothing else was found."
+    )
+
+
+@frozen
+class Importer(Node):
+    can_crash = False
+    rows: int = durable(0)
+    has_given_up: bool = durable(False)
+
+    @choice
+    def work(self):
+        if not self.has_given_up:
+            return self.become(rows=self.rows + 1)
+
+    @timeout(awaiting="id")
+    def give_up(self):
+        if not self.has_given_up:
+            return self.become(has_given_up=True)
+
+
+@pytest.mark.slow
+def test_a_bug_that_needs_an_endless_counter_says_so():
+    class Import(Protocol):
+        def nodes(self):
+            return {"job": Importer()}
+
+        def promises(self):
+            return [never(lambda world: world["job"].has_given_up, name="gives up")]
+
+    found = search(Import(), bound="job.rows=3")
+    assert (describe_outcome(found), FollowUp(found).advice()) == (
+        'Bug found: "never gives up" is broken without faults, provided that the counter has no end.',
+        ["if the counter has an end, check with only --max-states 100M"],
     )
