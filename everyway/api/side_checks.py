@@ -39,6 +39,8 @@ FIRST_WORK, WORK_FACTOR, LAST_WORK = 0.5, 3, 4.5
 SETUP_WORK = 0.05
 MAX_FORECAST_FACTOR = 4
 """The queued states of the main search count as its work too, up to this multiple of the work so far."""
+REDUCED_WEIGHT = 0.25
+"""Only this part of a reduced search's work counts. It often has fewer states than a plain search without faults."""
 MIN_STATES = 1_000
 """A lower limit on states asks for a short check, so fewer faults are not tried after it."""
 
@@ -256,6 +258,8 @@ class SideChecks:
 
 def expected_work(statistics: Statistics) -> float:
     """Return the work that a running search will have done once it has expanded the states in its queue."""
+    if statistics.engine:  # its queue says little about the remaining work
+        return REDUCED_WEIGHT * statistics.work
     expanded = max(1, statistics.states - statistics.queued)
     return statistics.work * min(MAX_FORECAST_FACTOR, statistics.states / expanded)
 

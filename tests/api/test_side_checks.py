@@ -12,7 +12,7 @@ from everyway.api import side_checks
 from everyway.api.check import run
 from everyway.api.frontier import survival
 from everyway.cli.program import app
-from everyway.explorer import Check
+from everyway.explorer import Check, Statistics
 from everyway.explorer.conclusion.fewer_faults import smaller_budgets, try_faults
 from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
@@ -196,6 +196,11 @@ def test_a_run_fills_an_undecided_verdict_and_no_pass_is_taken_over(after_any_li
 
 def test_a_low_limit_on_states_asks_for_a_short_check():
     assert ew.check(TwoBugs(), premature=5, max_states=30).outcome is ew.Outcome.UNKNOWN
+
+
+@pytest.mark.parametrize(("engine", "work"), [("", 16), ("reduced", 2)])
+def test_only_the_queue_of_a_plain_search_counts_as_work(engine, work):
+    assert side_checks.expected_work(Statistics(states=100, queued=50, work=8, engine=engine)) == work
 
 
 def test_a_complete_check_keeps_its_report(monkeypatch):
