@@ -27,6 +27,8 @@ OPTIONS = (
         "--disable-component-update",
         "--disable-extensions",
     ),
+    # Each new window would render the popups of its address bar, which takes more than a second.
+    "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess",
 )
 KEYS = {"ArrowLeft": 37, "ArrowRight": 39, "Home": 36, "End": 35, "Escape": 27, "Tab": 9, "Enter": 13}
 
