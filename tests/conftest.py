@@ -54,6 +54,15 @@ os.environ["EVERYWAY_INTERPRETERS"] = "0"
 
 
 @pytest.fixture
+def without_growth_hint(monkeypatch):
+    """Skips the probe for growing counters after a limit has stopped a check.
+
+    It takes up to a second, however small the limit. It sets only ``Report.growth``, and affects no verdict.
+    """
+    monkeypatch.setattr("everyway.api.check._growth", lambda *_: None)
+
+
+@pytest.fixture
 def without_reduced_search(monkeypatch):
     """Makes the automatic search leave all promises to the other engines, as it does for a model with calls."""
     monkeypatch.setattr(

@@ -64,6 +64,7 @@ def test_an_extra_promise_belongs_to_its_model_and_not_to_its_file():
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 @pytest.mark.parametrize("name", PLACES)
+@pytest.mark.usefixtures("without_growth_hint")
 def test_every_variant_can_check_its_extra_promises(name):
     for kind in (model(name), *model(name).variants().values()):
         if extras := getattr(kind(), "extra_promises", list)():

@@ -28,6 +28,7 @@ MACHINERY = tuple(
 @pytest.mark.sampled(8)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PLACES)
+@pytest.mark.usefixtures("without_growth_hint")
 def test_a_model_and_its_variants_are_pure(name, monkeypatch):
     monkeypatch.setattr(model_code, "TRUSTED", MACHINERY)
     kind = model(name)

@@ -12,6 +12,8 @@ from everyway import Limits, UsageError, check, climb
 from everyway.automatic.frontier.results.progress import stop_after
 from everyway.explorer.provenance.fingerprint import Fingerprints
 
+pytestmark = pytest.mark.usefixtures("without_growth_hint")
+
 MODEL = """
 import functools, importlib, json, os, types
 from pathlib import Path
