@@ -24,11 +24,15 @@ from everyway.proofs.reports.protocol_proof import headline
 from everyway.testing import AssumptionWarning, NotProved, PromiseViolated, assert_proved
 
 HERE = Path(__file__).parent
+FIRST_STAGE = prover.STAGES[0]
+
+pytestmark = pytest.mark.usefixtures("short_walks", "without_growth_hint")
 
 
-@pytest.fixture(autouse=True)
-def _one_stage(monkeypatch):
-    monkeypatch.setattr(prover, "STAGES", prover.STAGES[:1])
+@pytest.fixture
+def full_walks(short_walks, monkeypatch):
+    """Restores the walks of the first stage, for a model of realistic size."""
+    monkeypatch.setattr(prover, "STAGES", [FIRST_STAGE])
 
 
 def test_a_correct_protocol_is_proved_for_all_sizes():
@@ -416,12 +420,14 @@ def test_assert_proved_raises_with_the_counterexample():
     ],
     ids=lambda value: Path(value).stem if isinstance(value, str) else "",
 )
+@pytest.mark.usefixtures("full_walks")
 def test_unmodified_models_are_proved(name, promises):
     assert assert_proved(find_target(name), *promises).outcome is ProofOutcome.PROVED
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", ["commit-on-majority", "participant-log-lost"])
+@pytest.mark.usefixtures("full_walks")
 def test_wrong_variants_are_not_proved(variant):
     assert attempt(find_target("2pc", variant)(), "agreement").obstacle == "reachable"
 
