@@ -51,25 +51,39 @@ def model_output_to_stderr() -> Iterator[None]:
         _warnings.clear()
 
 
-@contextmanager
-def holding_results() -> Iterator[None]:
-    """Print the results of a block only at its end, so that a reader who leaves, as ``head`` does, cannot abort it.
+class _DeferredErrors(io.TextIOWrapper):
+    """Passes text on to a stream at once. After an error it discards the text, and keeps the error."""
 
-    A terminal does not leave, so it gets each line at once.
-    """
+    def __init__(self, out: TextIO) -> None:
+        super().__init__(io.BytesIO(), out.encoding or "utf-8", out.errors)
+        self._out = out
+        self.error: OSError | None = None
+
+    def write(self, text: str) -> int:
+        if self.error is None:
+            try:
+                self._out.write(text)
+                self._out.flush()
+            except OSError as error:
+                self.error = error
+        return len(text)
+
+
+@contextmanager
+def deferring_output_errors() -> Iterator[None]:
+    """Raise an error of the output only at the end of a block, so that a reader such as ``head`` cannot abort it."""
     global _results
     out, previous = results(), _results
     if out.isatty():
         yield
         return
-    _results = held = io.TextIOWrapper(io.BytesIO(), out.encoding or "utf-8", out.errors, newline="")
+    _results = deferred = _DeferredErrors(out)
     try:
         yield
     finally:
         _results = previous
-        held.seek(0)
-        out.write(held.read())
-        out.flush()
+        if deferred.error is not None:
+            raise deferred.error
 
 
 def results() -> TextIO:

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from everyway.cli.terminal import console
+from everyway.cli.terminal import console, deferring_output_errors
 from everyway.support.glyphs import register_error_handler
 
 WINDOWS_PIPE = """
@@ -73,3 +73,9 @@ def test_a_full_disk_is_reported_in_one_line(words):
     with open("/dev/full", "w") as full:
         done = python("-m", "everyway", *words.split(), stdout=full)
     assert (done.returncode, done.stderr) == (2, "error: cannot write the output: No space left on device\n")
+
+
+def test_a_command_that_saves_files_writes_to_a_pipe_at_once(capsys):
+    with deferring_output_errors():
+        console().print("the run")
+        assert capsys.readouterr().out == "the run\n"
