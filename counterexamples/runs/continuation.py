@@ -14,7 +14,7 @@ from attrs import evolve
 from everyway.counterexamples.trace import Continuation, Trace, TraceStep
 from everyway.counterexamples.wording.labels import with_edits, with_labels
 from everyway.language.action import Action, Kind, is_fault, is_repair
-from everyway.language.transition_system import SearchedSystem, TransitionSystem
+from everyway.language.transition_system import SearchedSystem, TransitionSystem, is_library_model
 from everyway.support.naming import enumerated
 
 from .recording import record
@@ -74,7 +74,9 @@ def continuation_of(
     """Record the steps that ``extend_run`` has added to the run of a trace."""
     recording = record(system, run)
     states = tuple(state for _, state in run)
-    steps = tuple(map(_describe_retry, with_edits(evolve(trace, steps=recording.steps, states=states))))
+    steps = tuple(with_edits(evolve(trace, steps=recording.steps, states=states)))
+    if is_library_model(system):  # a user knows the handlers by name
+        steps = tuple(map(_describe_retry, steps))
     return Continuation(
         steps[len(trace.steps) :], states[len(trace.states) :], recording.messages, recording.tones, loop
     )

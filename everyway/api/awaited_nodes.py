@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from everyway.explorer import Verdict
+from collections.abc import Sequence
+
+from everyway.explorer import Check, Verdict
 from everyway.invariants.machinery.fair_runs import deciding_atoms
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import stated_formula, without_boundary
@@ -10,6 +12,13 @@ from everyway.language import Budget, Faults, Node, System, World
 from everyway.language.handler import handlers_of
 from everyway.language.recording import recorded
 from everyway.language.transition_system import fault_assumptions
+
+
+def is_restart_advised(check: Check, run: Verdict, down: Sequence[str]) -> bool:
+    """Return whether to suggest restarts for a run in which some nodes stay down. The check may test a failover."""
+    if not down or check.is_of_library_model or not may_assume_restarts(check.system, run.property):
+        return False
+    return (run.stall is not None and len(down) == 1) or bool(awaited_nodes(run))
 
 
 def may_assume_restarts(system: System, prop: Property) -> bool:

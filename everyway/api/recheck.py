@@ -11,12 +11,14 @@ from everyway.automatic.frontier.frontier import Break, Ending, Frontier
 from everyway.explorer import Check, Limits, Outcome
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.growth.probe import MAX_SECONDS
-from everyway.language import ModelError, System
+from everyway.language import Budget, ModelError, System
 from everyway.language.action import is_fault
 from everyway.language.transition_system import fault_budgets
 
+from .awaited_nodes import is_restart_advised
 from .check import run_briefly
 from .run_bound import bounded_around
+from .shown_breaks import lasting_in
 
 RECHECK_WORK = 1.5
 """The limit of each search that tries a check before it is printed, in units of about a second."""
@@ -50,7 +52,14 @@ def finding_again(frontier: Frontier, found: Break, deadline: float) -> Check | 
     and lie far beyond the reach of a breadth-first search. So its check is tried, first plainly and then reduced.
     These tries end at Ctrl-C, or soon after the ``deadline``, which is a value of ``time.monotonic()``.
     """
-    verdict = found.verdict
+    verdict, system = found.verdict, found.check.system
+    has_one_crash = found.combination.faults.get("crashes") == 1
+    if has_one_crash and is_restart_advised(found.check, verdict, lasting_in(found).down):
+        # The advised fix is to declare fair restarts, and these need a budget.
+        if not verdict.loop_states:
+            return None  # with that budget, the unchanged design could leave its trap too
+        restarting = system.replace(faults=evolve(system.faults, restarts=Budget(1)))
+        found = evolve(found, check=evolve(found.check, system=restarting))
     if verdict.is_shortest or verdict.path is None or verdict.outcome is Outcome.UNKNOWN:
         return recheck_of(frontier, found)
     if len(found.combination.parameters) >= DEEP_PARAMETERS:

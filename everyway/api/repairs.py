@@ -14,7 +14,7 @@ from everyway.invariants import atomic_commit
 from everyway.language import Budget, EverywayError, Faults, System, World
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 
-from .awaited_nodes import awaited_nodes, may_assume_restarts
+from .awaited_nodes import is_restart_advised
 from .report import Report
 from .shown_breaks import lasting_faults
 
@@ -83,11 +83,8 @@ def _missing_repairs(check: Check, verdict: Verdict) -> LastingFaults:
     lacks_restart = not (end.faults_left("restarts") or prop.awaits_restarts)
     lasting = lasting_faults(system, run, lacks_restart=lacks_restart)
     down = tuple(name for name in lasting.down if system.may_strike("restarts", name))
-    if down and not system.faults.restarts:
-        # The check may be meant to test a failover, so restarts are suggested only where the automatic search does so.
-        is_awaited = (verdict.has_stalled and len(down) == 1) or awaited_nodes(run)
-        if check.is_of_library_model or not (is_awaited and may_assume_restarts(system, prop)):
-            down = ()
+    if not (system.faults.restarts or is_restart_advised(check, run, down)):
+        down = ()
     return LastingFaults(down, lasting.repairable(system, end).is_split)
 
 

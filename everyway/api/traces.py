@@ -9,6 +9,7 @@ from attrs import evolve
 
 from everyway.counterexamples.explaining.headline import summary
 from everyway.counterexamples.replaying.replay import confirm_schedule, replayed
+from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import Round, Trace
 from everyway.counterexamples.wording.missed_goal import Demand, MissedGoal, name_of_goal
 from everyway.counterexamples.wording.sentences import capitalized
@@ -115,7 +116,8 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
         trace,
         stall=verdict.why,
         headline=headline,
-        summary=summary(check.system, trace, is_shortest=False, timing=check.timing),  # with the user's bound
+        # It has the user's bound, and counts all steps that are drawn.
+        summary=summary(check.system, continued(trace), is_shortest=False, timing=check.timing),
     )
 
 

@@ -23,6 +23,7 @@ from everyway.api.views.unreached import describe_unreached_in
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing
 from everyway.counterexamples.explaining.explanation import explain_variant
 from everyway.explorer import Outcome
+from everyway.explorer.mistakes.vacuity import IDLE_HANDLER
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import Protocol
 from everyway.language.transition_system import model_of
@@ -354,6 +355,8 @@ def _notices(frontier: Frontier, drawn: Sequence[Break], *, is_verbose: bool) ->
     about_journal = frontier.notices[len(findings) :]
     if not (is_verbose or frontier.is_strict):  # the line of the promise has this doubt
         findings = [finding for finding in findings if finding.code != "progress-rests-on-boundary"]
+        if drawn and any(finding.code == IDLE_HANDLER for finding in findings):  # that names the handler
+            findings = [finding for finding in findings if finding.code != "message-always-ignored"]
     return [*describe_notices(frontier.check, findings, shown), *about_journal]
 
 

@@ -118,7 +118,7 @@ class FollowUp:
         text = f"{report.growth.name} keeps growing, so a bound was tried"
         violations = [verdict for verdict in report.verdicts if verdict.outcome is Outcome.VIOLATED]
         if not violations:
-            text += ". A stall went on for thousands of increases, and is probably a bug"
+            text += ". A sample run then stalled for thousands of increases, which is probably a bug"
         if all(assumes_endless_traffic(verdict.path) for verdict in violations if verdict.path):
             text += f". If the counter has an end, {self._advise_on_limit(report)} to search on"
         return f"{text}. To check a fix, add {bound_option(report.check.bound, in_python=self.in_python)}"

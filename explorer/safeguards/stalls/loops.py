@@ -85,7 +85,7 @@ class RepeatedLoop(NamedTuple):
     """False if a look-ahead has reached its limit, so that the loop may refuse a late timeout."""
 
 
-def repeat(semantics: WaitSemantics, start: Any, loop: Loop) -> Iterator[Loop]:
+def repeat(semantics: WaitSemantics, start: Any, loop: Loop, *, must_be_fair: bool = True) -> Iterator[Loop]:
     """Yield the rounds of a loop from a state, for as long as they are enabled, fair and without progress."""
     run = WaitingRun(semantics, start)
     while True:
@@ -94,7 +94,7 @@ def repeat(semantics: WaitSemantics, start: Any, loop: Loop) -> Iterator[Loop]:
             options = [step for step in run.options() if step.label == wanted.label]
             if not options and wanted.is_late_timeout:
                 options = [step for step in run.options(looks_ahead=True) if step.label == wanted.label]
-            if not options or run.longest_delay > MAX_DELAY_ROUNDS * len(loop):
+            if not options or (must_be_fair and run.longest_delay > MAX_DELAY_ROUNDS * len(loop)):
                 return
             steps.append(run.most_delayed(options))
             run.take(steps[-1])

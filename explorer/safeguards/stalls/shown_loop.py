@@ -47,7 +47,9 @@ def loop_to_show(
         needed = TRIAL_ROUNDS + (len(steps) - end) // (end - start)
         ends = []
         with suppress(EverywayError):  # the model need not work beyond its boundary
-            ends = [one[-1].after for one in islice(repeat(semantics, states[end], steps[start:end]), needed)]
+            # Within a region no order of steps reaches the goal, so the example may leave out a heartbeat.
+            rounds = repeat(semantics, states[end], steps[start:end], must_be_fair=stall.region is None)
+            ends = [one[-1].after for one in islice(rounds, needed)]
         if stall.loop_steps or len(ends) == needed:
             return ShownLoop(start + 1, end, [states[start], states[end], *ends])
     return None
