@@ -20,6 +20,7 @@ from attrs import evolve, frozen
 from everyway.invariants import Property, always, broken, delivery, possible
 from everyway.invariants.machinery.attribute_fields import durable_fields
 from everyway.invariants.machinery.cold_restart import can_recover
+from everyway.invariants.machinery.sufficient_condition import true_if
 from everyway.language import (
     LATER,
     REMOVED,
@@ -249,11 +250,11 @@ def stored_orders(world: World) -> frozenset[int]:
 def has_added_storage(world: World) -> bool:
     """Return whether an edit has added a durable field, such as an inbox."""
     known = ((Producer, ("rows", "outbox", "deleted")), (Broker, ("queue",)), (Consumer, ("effects",)))
-    return any(
-        not any(isinstance(node, kind) and name in names for kind, names in known)
-        for node in world.nodes()
-        for name in durable_fields(type(node))
-    )
+    for node in world.nodes():
+        original = {name for kind, names in known if isinstance(node, kind) for name in names}
+        if not original.issuperset(durable_fields(type(node))):
+            return True
+    return False
 
 
 def is_stored_elsewhere(world: World, order: int) -> bool:
@@ -265,7 +266,19 @@ def is_stored_elsewhere(world: World, order: int) -> bool:
     return can_recover([idle, *others], lambda later: order in stored_orders(later))
 
 
+def tables_match(world: World) -> bool:
+    """The committed orders are those that are or were in the outbox."""
+    made = producer(world)
+    return not made.rows ^ (made.outbox | made.deleted)
+
+
+def all_orders_are_stored(world: World) -> bool:
+    """No committed order depends on an added field."""
+    return not producer(world).rows - stored_orders(world)
+
+
 @always
+@true_if(tables_match)
 def row_iff_message(world: World) -> Any:
     """An order is committed if and only if its message was written."""
     made = producer(world)
@@ -278,6 +291,7 @@ def row_iff_message(world: World) -> Any:
 
 
 @always
+@true_if(all_orders_are_stored)
 def no_loss(world: World) -> Any:
     """Every committed order is in the outbox, the broker's queue or another durable buffer, or is processed."""
     missing = producer(world).rows - stored_orders(world)

@@ -7,4 +7,5 @@
 ``ever_seen.py`` has the history variable that the invariant modules share.
 ``message_reads.py`` finds out which messages in flight a promise reads.
 ``cold_restart.py`` finds out what nodes can recover from their durable fields.
+``sufficient_condition.py`` gives the prover a simpler invariant that implies a promise.
 """

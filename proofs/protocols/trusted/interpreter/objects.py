@@ -18,8 +18,7 @@ from everyway.inspection.factories import default_factories
 from everyway.inspection.references import defaults_of
 from everyway.invariants import Broken, Property
 from everyway.invariants.consistency import EverSeen
-from everyway.invariants.machinery.attribute_fields import durable_fields
-from everyway.language import Map, Model, Node, Step, World
+from everyway.language import Map, Model, Step, World
 from everyway.proofs.protocols.trusted import values
 from everyway.proofs.protocols.trusted.paths import Paths, Raised, remembered
 from everyway.proofs.protocols.trusted.terms import Term
@@ -89,7 +88,7 @@ class Objects:
             (self.operators, "arbitrary_sum as_bool check_integer is_instance"),
             (self.operators, "range rounded select sort type_of"),
             (self.formatting, "formatted represented string"),
-            (self, "attribute broken call_total durable_fields evolved has_attribute name_of"),
+            (self, "attribute broken call_total evolved has_attribute name_of"),
         ):
             self._primitives |= {name: getattr(owner, name) for name in methods.split()}
 
@@ -232,12 +231,6 @@ class Objects:
                 f"the attribute .{name} of a {kind.__name__}"
             )  # such as a slot, which may be empty
         return any(name in vars(base) for base in kind.__mro__)
-
-    def durable_fields(self, kind: Value) -> Value:
-        """Return the names of the durable fields of a class of nodes. They depend on no state."""
-        if not (isinstance(kind, type) and issubclass(kind, Node)):
-            self.paths.refuse("the fields of an unknown class")
-        return self.lift(durable_fields(kind))
 
     def _may_raise(self, value: Value, name: str) -> bool:
         known_failures = len(self.paths.failures)

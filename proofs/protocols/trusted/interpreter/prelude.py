@@ -21,8 +21,6 @@ from attrs import evolve, frozen, has
 
 from everyway.invariants import PropertyKind, always, broken, every_step, never
 from everyway.invariants.consistency import EverSeen
-from everyway.invariants.machinery.attribute_fields import durable_fields
-from everyway.invariants.machinery.cold_restart import can_recover
 from everyway.invariants.machinery.needs import has_attribute, may_have_changed
 from everyway.invariants.quantified import every, every_pair
 from everyway.language import Map, Node, Step
@@ -269,8 +267,6 @@ FUNCTIONS: dict[Any, Any] = {
     isinstance: "is_instance",
     hasattr: "has_attribute",
     has_attribute: "has_attribute",  # the two differ only if a property raises, and then the result is unknown
-    durable_fields: "durable_fields",
-    can_recover: lambda nodes, goal: kernel.unmodelled("recovery from added durable fields"),
     len: "size",
     str: "string",
     range: "range",
