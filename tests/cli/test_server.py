@@ -12,7 +12,7 @@ from http.client import HTTPConnection
 import pytest
 from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
 
-from everyway import ModelError, UsageError, check
+from everyway import ModelError, Protocol, UsageError, check
 from everyway.api.views import run_page
 from everyway.cli.server import HOST, PageBackend, create_server, page_url
 from everyway.models.three_phase_commit import ThreePhaseCommit
@@ -20,9 +20,15 @@ from everyway.testing import CounterexampleFound
 
 
 @pytest.fixture
-def served(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[PageBackend, int]]:
+def protocol() -> Protocol:
+    """Return a small model, for the tests that do not look at the page."""
+    return ThreePhaseCommit(participants=1)
+
+
+@pytest.fixture
+def served(protocol: Protocol, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[PageBackend, int]]:
     monkeypatch.setattr(run_page, "MAX_EXPANDED_STATES", 1)
-    walker = PageBackend(check(ThreePhaseCommit(), "agreement", partitions=1))
+    walker = PageBackend(check(protocol, "agreement", partitions=1))
     server = create_server(walker)
     thread = threading.Thread(target=server.serve_forever)
     thread.start()
@@ -97,6 +103,7 @@ def test_a_port_in_use_is_a_usage_error(served):
 
 @pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
 @pytest.mark.slow
+@pytest.mark.parametrize("protocol", [ThreePhaseCommit()], ids=["3pc"])
 def test_the_page_expands_new_states_and_exports_the_path_as_a_test(
     served: tuple[PageBackend, int],
 ) -> None:
@@ -134,6 +141,7 @@ def walk(browser, choices):
 
 @pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
 @pytest.mark.slow
+@pytest.mark.parametrize("protocol", [ThreePhaseCommit()], ids=["3pc"])
 def test_a_run_survives_a_reload_and_goes_on_in_a_second_tab(served):
     walker, port = served
     with Browser() as first, Browser() as second:

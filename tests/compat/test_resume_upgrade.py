@@ -22,6 +22,8 @@ from everyway.explorer.provenance import provenance
 from everyway.models import bully
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
+pytestmark = pytest.mark.usefixtures("without_growth_hint")
+
 
 @pytest.fixture
 def stored(tmp_path, monkeypatch):

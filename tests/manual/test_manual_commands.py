@@ -46,7 +46,11 @@ INLINE = re.compile(r"`(everyway [^`]+)`")
 PLACEHOLDER = re.compile(r"\b(?:MODEL|DIR|NAME|FILE|LOG|COMMAND)\b|\.\.\.|dask://")
 NEEDS_A_CLIENT = {"explore", "mcp"}
 NEEDS_NO_ARGUMENT = {"list", "learn", "doctor"}
-SMALLER = {"--managers 10": "--managers 4", "--stations 16": "--stations 4"}
+SMALLER = {
+    "--managers 10": "--managers 4",
+    "--stations 16": "--stations 4",
+    "multi-paxos --crashes any": "multi-paxos --acceptors 1 --crashes any",  # in full in test_reduce_route.py
+}
 """Commands that only illustrate options run on a smaller instance."""
 SHORT_LIMITS = {"check": "--max-work 0.5", "compare": "--max-work 0.5", "strength": "--within 2s"}
 """Where the exit code depends on how far a search gets, its limit is work, which is the same on every machine."""

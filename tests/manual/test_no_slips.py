@@ -29,6 +29,7 @@ FILES = [
 @pytest.mark.sampled(6)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", [*PAGES, *FILES])
+@pytest.mark.usefixtures("without_growth_hint")
 def test_the_promises_have_no_slips(name, tmp_path, monkeypatch):
     text = (ROOT / name).read_text(encoding="utf-8")
     # A copy outside the package counts as the user's code, which alone is examined.

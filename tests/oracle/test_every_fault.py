@@ -107,7 +107,8 @@ def budgets(kind):
 
 
 def workers(world):
-    return sorted((node.orders, node.mood, world.is_up(node)) for node in world.nodes(Worker))
+    # With ``world.nodes(Worker)``, a check would inspect that class again for each of the many promises.
+    return sorted((world[name].orders, world[name].mood, world.is_up(name)) for name in "AB")
 
 
 @cache
@@ -122,13 +123,18 @@ def reachable(kind):
     return found
 
 
+@cache
+def worker_states(kind):
+    return {repr(workers(world)) for world in reachable(kind)}
+
+
 def promises(kind):
     """Return a promise for each state of the workers that some fault reaches, and the names of the violated ones."""
-    states = sorted({repr(workers(world)) for other in FAULTS for world in reachable(other)})
+    states = sorted({state for other in FAULTS for state in worker_states(other)})
     unreached = [
         never(lambda world, state=state: repr(workers(world)) == state, name=state) for state in states
     ]
-    return unreached, {repr(workers(world)) for world in reachable(kind)}
+    return unreached, worker_states(kind)
 
 
 def violated(report):

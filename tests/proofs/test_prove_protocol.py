@@ -105,6 +105,7 @@ def test_a_proof_states_its_theorem_and_is_repeated_without_a_search(everyway, m
     assert everyway("prove", model("durable(False)", "volatile(False)"), "--lemmas", lemmas).exit_code == 1
 
 
+@pytest.mark.usefixtures("short_walks", "without_growth_hint")
 def test_saved_lemmas_that_do_not_suffice_are_reported(everyway, model, tmp_path):
     lemmas = tmp_path / "lemmas.json"
     everyway("prove", model(), "--save-lemmas", lemmas)
@@ -133,10 +134,10 @@ def test_a_refusal_shows_the_line(everyway, model):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_walks", "without_growth_hint")
 def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, monkeypatch, tmp_path):
     monkeypatch.setattr("everyway.proofs.api._MORE_STATES", 2_000)
     monkeypatch.setattr(prover.LemmaSearch, "_excluding", lambda *_: None)
-    monkeypatch.setattr(prover, "STAGES", prover.STAGES[:1])
     result = everyway("prove", model(), "--diagram", tmp_path / "step.svg")
     assert result.exit_code == 3
     assert all(words in (tmp_path / "step.svg").read_text() for words in ("Server.hear", "server.heard"))
@@ -148,6 +149,7 @@ def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, 
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_walks", "without_growth_hint")
 def test_small_checks_read_a_hint_with_all_messages_that_were_sent(everyway, model, monkeypatch):
     monkeypatch.setattr("everyway.proofs.api._MORE_STATES", 2_000)
     monkeypatch.setattr(prover, "STAGES", ())

@@ -3,6 +3,7 @@
 import json
 import math
 import shlex
+from functools import cache
 from unittest import mock
 
 import pytest
@@ -116,13 +117,18 @@ def search(model, *promises):
     )
 
 
+search_once = cache(search)
+"""For tests that patch no part of the search."""
+ENDS = {kind: kind(ends) for kind in (eventually, recoverable)}
+
+
 @pytest.mark.parametrize("kind", [eventually, recoverable])
 @pytest.mark.parametrize(
     ("model", "effect", "fails"),
     [(Right, "unless {} restarts", False), (Wrong, "even if crashed nodes restart", True)],
 )
 def test_plain_check_gives_both_answers(kind, model, effect, fails):
-    found = search(model, kind(ends))
+    found = search_once(model, ENDS[kind])
     standing = found["ends"]
     assert describe_outcome(found) in [
         f'Bug found: 1 crash breaks "ends", {effect.format(node)}.' for node in "CP"
@@ -133,7 +139,7 @@ def test_plain_check_gives_both_answers(kind, model, effect, fails):
 
 
 def test_a_partition_that_heals_gets_its_own_answer():
-    standing = search(Right)["ends"]
+    standing = search_once(Right, ENDS[eventually])["ends"]
     assert cell(standing, "partitions").text == "fails at 1"
     assert [text for text, _ in footnotes(standing, ["partitions"])] == [
         "if partitions heal: survives any number of them"
@@ -171,7 +177,7 @@ def test_a_declared_limit_is_no_part_of_the_bug():
 
 @pytest.mark.parametrize("outcome", [Outcome.VIOLATED, Outcome.UNKNOWN])
 def test_a_known_limit_has_its_own_mark_whatever_the_outcome_of_its_promise(outcome):
-    found = search(Limited)
+    found = search_once(Limited)
     found = evolve(found, standings=(evolve(found["ends"], outcome=outcome),), ended_by=Ending.BUG)
     results = summarize_standings(found, Console(), is_verbose=True).results
     assert {line.mark for line in results if line.text.startswith("known limit")} == {"!"}
@@ -289,13 +295,14 @@ def test_a_declared_limit_on_blocking_says_that_recovery_is_not_checked():
 
 @pytest.mark.parametrize("kind", [eventually, recoverable])
 def test_compare_tells_a_design_that_recovers_from_one_that_does_not(kind):
-    with mock.patch("everyway.api.compare.climb", lambda model, promises, **_: search(model, *promises)):
-        [difference] = compare(Right, Wrong, [kind(ends)]).differences
+    found = {model: search_once(model, ENDS[kind]) for model in (Right, Wrong)}
+    with mock.patch("everyway.api.compare.climb", lambda model, *_, **__: found[type(model)]):
+        [difference] = compare(Right(), Wrong(), [ENDS[kind]]).differences
     assert (difference.breaker, difference.broken.combination.faults) == (1, {"crashes": 1, "restarts": 1})
 
 
 def test_the_first_suggested_command_shows_the_run_with_a_restart():
-    command = next(commands(search(Limited), [f"{__file__}:Limited"]))
+    command = next(commands(search_once(Limited), [f"{__file__}:Limited"]))
     result = CliRunner().invoke(app, shlex.split(command)[1:])
     assert (result.exit_code, "P restarts" in result.stdout) == (1, True)
 
