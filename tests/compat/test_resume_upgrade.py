@@ -43,6 +43,12 @@ def released_bully(monkeypatch):
     monkeypatch.setattr(bully.Bully, "promises", lambda self: released)
 
 
+@pytest.fixture
+def without_explanations(monkeypatch):
+    """Skip the further searches that explain a violation, which ``result`` ignores."""
+    monkeypatch.setattr("everyway.reports.check_json._explanation", lambda *_: None)
+
+
 def files_in(folder):
     return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
@@ -120,6 +126,7 @@ def test_a_checkpoint_of_release_0_3_continues(everyway, stored, name, model, wo
     ],
 )
 @pytest.mark.parametrize("release", since("0.4"))
+@pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, name, model, words):
     report = run(everyway, "resume", stored(f"{release}/{name}"), *model)
     assert report["statistics"]["checkpoint_error"] is None
@@ -129,6 +136,7 @@ def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, na
 
 
 @pytest.mark.parametrize("release", ["0.3", *since("0.4")])
+@pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_of_3pc_with_restarts_begins_again_because_nodes_now_ask_again(
     everyway, stored, release
 ):
@@ -143,7 +151,7 @@ def test_a_checkpoint_of_3pc_with_restarts_begins_again_because_nodes_now_ask_ag
 
 @pytest.mark.parametrize(("name", "words"), [("bully", "bully"), ("timers", "3pc --losses 2 -p agreement")])
 @pytest.mark.parametrize("release", since("0.8"))
-@pytest.mark.usefixtures("released_bully")
+@pytest.mark.usefixtures("released_bully", "without_explanations")
 def test_a_checkpoint_with_copies_or_simultaneous_timeouts_continues(everyway, stored, release, name, words):
     report = run(everyway, "resume", stored(f"{release}/{name}"))
     assert report["statistics"]["checkpoint_error"] is None
@@ -162,6 +170,7 @@ def test_a_checkpoint_with_copies_or_simultaneous_timeouts_continues(everyway, s
         ("0.2/redlock", [], "redlock", "the Redlock model has been corrected"),
     ],
 )
+@pytest.mark.usefixtures("without_explanations")
 def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
     everyway, stored, caplog, name, model, words, reason
 ):
@@ -169,7 +178,7 @@ def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
     before = files_in(folder)
     message = run(everyway, "resume", folder, *model, states=2)["statistics"]["checkpoint_error"]
     assert reason in message
-    assert caplog.messages == [f"{message}."]
+    assert caplog.messages == ["the check runs from the start, because its checkpoint is outdated."]
     report = run(everyway, "resume", folder, *model, states=300)
     assert report["statistics"]["checkpoint_error"] is None  # the new search was stored, and continues
     assert result(report) == result(run(everyway, "check", *words.split(), states=300))
