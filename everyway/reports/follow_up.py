@@ -156,9 +156,11 @@ def _advise_on_frontier(frontier: Frontier) -> Iterator[str]:
 
 def _assumes_endless_counter(found: Break) -> bool:
     """Return whether a failure without faults may only be a long finite job that the bound has cut short."""
-    if found.combination.size or not found.check.bound:
+    if found.combination.size:
         return False
-    return found.verdict.has_stalled or assumes_endless_traffic(found.verdict.path or ())
+    if found.verdict.has_stalled:
+        return bool(found.check.bound)
+    return assumes_endless_traffic(found.verdict.path or ())
 
 
 def advise_quick(system: TransitionSystem, *, in_python: bool) -> Iterator[str]:

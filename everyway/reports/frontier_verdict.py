@@ -163,7 +163,10 @@ def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> st
         if found.verdict.stall is not None and (timer := found.verdict.stall.timer) is not None:
             starved = [standing for standing in undecided if standing.waits is Waits.STARVED]
             return f"{_names(starved)} may depend on timeout {timer.handler} of {timer.node}, which does not fire"
-        return f"{what_breaks([found], quoted(claim_of(found.verdict.property)))} in an unconfirmed run"
+        clause = what_breaks([found], quoted(claim_of(found.verdict.property)))
+        if assumes_endless_traffic(found.verdict.path or ()):
+            return f"{clause} only if the counter has no end"
+        return f"{clause} in an unconfirmed run"
     in_time = " in time" if frontier.ended_by is Ending.MAX_SECONDS else ""
     if frontier.too_wide_bound:
         return f"no search finished{in_time} for {_names(undecided)}, even while {frontier.too_wide_bound}"

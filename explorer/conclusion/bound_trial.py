@@ -21,7 +21,7 @@ from everyway.explorer.engine import Allowance, Explored, stopping_at_work
 from everyway.explorer.growth.largest_number import largest_number
 from everyway.explorer.mistakes.vacuity import established
 from everyway.explorer.portfolio import PORTFOLIO
-from everyway.explorer.verdict import Outcome, Path, Unconfirmed, Verdict
+from everyway.explorer.verdict import Outcome, Path, Unconfirmed, UndecidedBy, Verdict
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.runs import ignored_fields
@@ -125,10 +125,18 @@ def _unless_traffic_ends(check: Check, verdict: Verdict) -> Verdict:
         return verdict
     if verdict.outcome is not Outcome.VIOLATED:
         return Verdict(verdict.property, Outcome.UNKNOWN, why="reached if the counter has no end")
+    return as_conditional(check, verdict)
+
+
+def as_conditional(check: Check, violation: Verdict) -> Verdict:
+    """Return the undecided verdict for a violation whose numbered traffic may end."""
     assert isinstance(check.system, System)
-    run = Unconfirmed(evolve(verdict, is_shortest=False), check.system.copy_bound)
     return Verdict(
-        verdict.property, Outcome.UNKNOWN, why="violated if the counter has no end", unconfirmed=run
+        violation.property,
+        Outcome.UNKNOWN,
+        why="violated if the counter has no end",
+        unconfirmed=Unconfirmed(evolve(violation, is_shortest=False), check.system.copy_bound),
+        undecided_by=UndecidedBy.LIMIT,
     )
 
 

@@ -13,6 +13,7 @@ from everyway.explorer import Check
 from everyway.explorer.conclusion.bound_trial import TrialResult
 from everyway.explorer.growth.largest_number import largest_number
 from everyway.explorer.verdict import as_path
+from everyway.reports.frontier_verdict import describe_outcome
 from everyway.testing import assert_holds
 
 
@@ -165,6 +166,24 @@ def test_a_run_that_needs_endless_traffic_stays_in_the_report(short_runs):
     verdict = report["aborted"]
     assert (verdict.outcome, verdict.why) == (ew.Outcome.UNKNOWN, "violated if the counter has no end")
     assert report.unconfirmed_trace(verdict).is_unconfirmed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("chunks", "ending"),
+    [
+        (10**6, 'Undecided: "never aborted" is broken without faults only if the counter has no end'),
+        (math.inf, 'Bug found: "never aborted" is broken without faults, provided that'),
+    ],
+    ids=["finite", "endless"],
+)
+def test_the_automatic_search_accuses_only_a_job_without_an_end(short_runs, chunks, ending):
+    class Faultless(Upload):
+        assumes = (ew.assume(crashes=0, premature=0),)
+
+    model = Faultless(chunks, has_deadline=True)
+    found = ew.climb(model, within=math.inf, max_work=2, workers=1, quick=True)
+    assert describe_outcome(found).startswith(ending)
 
 
 @pytest.mark.slow

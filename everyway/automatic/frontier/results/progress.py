@@ -13,7 +13,6 @@ from everyway.automatic.frontier.knowledge.bugs import has_found_bug
 from everyway.automatic.frontier.knowledge.doubted import open_doubts
 from everyway.automatic.frontier.knowledge.implications import is_held, stated_bound
 from everyway.explorer.resolvers.implicit import is_implicit
-from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.language.semantics.bound import Bound
 from everyway.support.deprecation import warn
@@ -49,7 +48,7 @@ class Progress:
         evidence, names = self._climb.evidence, []
         for name in evidence.properties:
             config = first_doubt(evidence, name)
-            if config is not None and not needs_copies(open_doubts(evidence, name)[config]):
+            if config is not None and open_doubts(evidence, name)[config].has_stalled:
                 names.append(name)
         return names
 
