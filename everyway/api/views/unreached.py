@@ -99,6 +99,7 @@ def describe_unreached_conditions(result: Report | Frontier, system: TransitionS
         return []
     from everyway.counterexamples.conditions.promise_coverage import conditions_never_run
 
+    assert isinstance(system, System | Shared)
     states = result.statistics.states if isinstance(result, Report) else 0
     with ending_early_at(CheckLimits.of(Limits(max_seconds=MAX_SECONDS), time.monotonic())):
         return _describe(_UnreachedCode(conditions=conditions_never_run(system, check.properties, states)))
