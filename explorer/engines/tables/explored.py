@@ -20,7 +20,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.traps import MAX_TRAP_STATES
 from everyway.language.semantics.runs import likely_steps, steps_to_match
 from everyway.language.system import System
-from everyway.support.errors import EverywayError, ModelError
+from everyway.support.errors import EverywayError, ModelError, is_from_debugger
 
 from .arrays import NONE, equal, slices
 from .expansion import Expander
@@ -92,12 +92,27 @@ class ExploredStates(BoundedSearch):
             except RowOverflowError:
                 pass
             except ModelError as error:
-                for number in numbers:
-                    if add_schedule_to_error(error, self.system, (Visit(None, self.world(number)),)):
-                        add_schedule_to_error(error, self.system, self.path_to(number))
-                        break
+                if (number := self._state_with_error(error, list(numbers))) is not None:
+                    add_schedule_to_error(error, self.system, self.path_to(number))
                 raise
             self.change_layout(self.model.wider())
+
+    def _state_with_error(self, error: ModelError, numbers: Sequence[int]) -> int | None:
+        """Return the first state whose own steps raise an error, or else the first that raises any.
+
+        An earlier state may raise too, because its look-ahead for late timeouts meets the error some steps later.
+        """
+        if isinstance(self.system, System) and not is_from_debugger(error):
+            for number in numbers:
+                try:
+                    list(self.system.steps_without_lookahead(self.world(number)))
+                except ModelError as own:
+                    if own.args == error.args:
+                        return number
+        for number in numbers:
+            if add_schedule_to_error(error, self.system, (Visit(None, self.world(number)),)):
+                return number
+        return None
 
     def change_layout(self, rewritten: LayoutChange) -> None:
         """Convert all stored rows to another layout."""

@@ -5,7 +5,20 @@ from attrs import frozen
 from testkit.agreement import WAYS
 from testkit.markets import Order, Shop, market
 
-from everyway import ModelError, always, every_step, on, possible, recoverable
+from everyway import (
+    ModelError,
+    Node,
+    Protocol,
+    System,
+    always,
+    choice,
+    durable,
+    every_step,
+    on,
+    possible,
+    recoverable,
+    timeout,
+)
 from everyway.explorer import Exploration
 from everyway.explorer.engines.tables.search import TableSearch
 
@@ -67,3 +80,27 @@ def test_a_handler_that_raises_is_reported_with_the_schedule_that_leads_to_it(wa
     schedule = told.partition("It occurs in the step after this schedule:\n")[2].splitlines()
     assert len(schedule) == 3
     assert schedule[1] == "  2. the network duplicates order from A to B"
+
+
+def test_the_schedule_does_not_end_where_only_a_look_ahead_meets_the_error():
+    @frozen
+    class Walker(Node):
+        limit: int
+        position: int = durable(0)
+
+        @choice
+        def walk(self):
+            assert self.position < self.limit
+            return self.become(position=self.position + 1)
+
+        @timeout
+        def return_home(self):
+            return self.become(position=0)
+
+    class Walk(Protocol):
+        def nodes(self):
+            return {"A": Walker(limit=9), "B": Walker(limit=3)}
+
+    with pytest.raises(ModelError, match="at node B") as caught:
+        TableSearch(System(Walk())).run()
+    assert caught.value.run == ("B: walk",) * 3
