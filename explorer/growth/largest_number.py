@@ -24,12 +24,16 @@ from .computed_numbers import computed_numbers
 from .parts import state_parts
 from .probe import MAX_STARTS
 
+MAX_QUORUM_DIVISOR = 3
+"""Such divisors compute quorums. They are ignored, and a run is followed to that multiple of the number anyway."""
+
 
 def largest_number(system: TransitionSystem, properties: Iterable[Property], path: Path = ()) -> float:
     """Return the largest number, or length of a collection, in the parameters, initial states and code of a model.
 
     The code includes that of the properties, and the variables that it uses. The numbers that it computes in the
-    states of ``path`` count too. Signs and infinity are ignored.
+    states of ``path`` count too. Signs and infinity are ignored. The result is multiplied by the largest divisor in
+    those states, because ``row // 100 < pages`` ends at a number that the code never computes.
     """
     model = model_of(system)
     roots = [type(model), model, *initial_nodes(system).values()]
@@ -42,10 +46,13 @@ def largest_number(system: TransitionSystem, properties: Iterable[Property], pat
         values += numbers_in(function.__code__)
     for start in islice(system.initial(), MAX_STARTS):
         values += (value for _, value in state_parts(start))
+    divisors: list[float] = []
     if path:
         uncached = system.again() if isinstance(system, System) else system
-        values += computed_numbers(code.functions, lambda: _evaluate_along(path, uncached, predicates))
-    return max(_sizes_in(values, code.is_model_type), default=0)
+        computed = computed_numbers(code.functions, lambda: _evaluate_along(path, uncached, predicates))
+        values += computed.values
+        divisors = [divisor for divisor in computed.divisors if divisor > MAX_QUORUM_DIVISOR]
+    return max(_sizes_in(values, code.is_model_type), default=0) * max(divisors, default=1)
 
 
 def _evaluate_along(

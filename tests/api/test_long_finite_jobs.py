@@ -115,8 +115,11 @@ class Pager(ew.Node):
         (lambda job: job.row > pow(job.pages, 2), 14_400),
         (lambda job: not job.pages * 100 - job.row, 12_000),
         (lambda job: 10**job.row < 0, 120),
+        (lambda job: job.row // 100 >= job.pages, 12_000),
+        (lambda job: divmod(job.row, 50)[0] >= job.pages, 6_000),
+        (lambda job: job.row > job.pages // 2, 120),
     ],
-    ids=["product", "power", "shift", "call", "difference", "backoff"],
+    ids=["product", "power", "shift", "call", "difference", "backoff", "quotient", "divmod", "majority"],
 )
 def test_a_number_may_be_computed_in_the_run(is_last, expected, is_in_promise):
     class Export(ew.Protocol):
