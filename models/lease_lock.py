@@ -262,7 +262,11 @@ class InOrder(Observer):
 
 @always
 def no_stale_write(world: World) -> Any:
-    """An earlier holder's write is never applied after a later holder's."""
+    """An earlier holder's write is never applied after a later holder's.
+
+    A write counts as applied when the storage changes ``seen`` for it, or sends ``Written``. If your storage applies
+    writes in another step, or to another field, adapt ``applied_writes``.
+    """
     history = world.observer("order")
     if history.stale is None:
         return True
@@ -276,6 +280,9 @@ def no_stale_write(world: World) -> Any:
 def only_the_holder_releases(before: World, action: Action, after: World) -> Any:
     """A lease ends only by expiring or by its holder's release."""
     (was,), (now,), envelope = before.nodes(LockService), after.nodes(LockService), action.envelope
+    is_new_grant = now.token != was.token and any(isinstance(one.message, Granted) for one in action.sent)
+    if is_new_grant and now.holder is None and not action.crashed:
+        return broken(f"{now.id} granted the lock, and still regards it as free", now)
     if envelope is None or action.crashed or was.holder in (None, now.holder, envelope.sender):
         return True
     return broken(f"{envelope.sender} released the lock of {was.holder}", [envelope.sender, str(was.holder)])

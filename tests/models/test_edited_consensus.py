@@ -115,6 +115,7 @@ WRONG = [
         "no stale write",
         REMEMBERS_WRITES | {FENCING: f"{CONFIRM_AGAIN}if True:"},
     ),
+    wrong("lease-lock", "records no holder", "only the holder releases", {"holder=client, ": ""}),
     wrong("lease-lock", "sends no token", "no stale write", {"Write(self.token)": "Write(0)"}),
     wrong(
         "lease-lock",
