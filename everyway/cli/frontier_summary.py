@@ -197,7 +197,9 @@ def printing_frontier(
         # A later bug gets only a line, and the command that draws it.
         to_draw = []
         drawn = [
-            found for found in (*frontier.all_breaks, *frontier.unconfirmed) if _is_same(found, opening.drawn)
+            found
+            for found in (*frontier.all_breaks, *frontier.unconfirmed)
+            if found.is_same_case(opening.drawn)
         ]
     if options.verbose and not (options.quiet or frontier.mistakes):
         drawn = to_draw = [*drawn, *_breaks_despite_repairs(frontier, drawn)]
@@ -367,12 +369,6 @@ def _may_be_superseded(found: Break | None) -> bool:
     if not found.is_mistake:
         return explain_variant(found.check.system).is_wrong
     return not is_confirmed(found) or needs_lasting_fault(found)
-
-
-def _is_same(found: Break, other: Break) -> bool:
-    return (
-        found.verdict.property.name == other.verdict.property.name and found.combination == other.combination
-    )
 
 
 def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
