@@ -6,7 +6,7 @@ from attrs import evolve
 from viewstamped import DoViewChange, Recovery, RecoveryResponse, Replica, Viewstamped
 
 from everyway.language import NodeId, Steps
-from everyway.models.paxos import Acceptor, Answers, Paxos, Proposal, Proposer, accepted_in
+from everyway.models.paxos import Accepted, Acceptor, Answers, Paxos, Proposal, Proposer, accepted_in
 from everyway.models.raft import Raft
 from everyway.models.raft_server import Appended, Server
 
@@ -32,8 +32,10 @@ class SameValueAcceptor(Acceptor):
 
     def take(self, proposal: Proposal) -> Steps:
         """Keep the earlier proposal number if the value is the same."""
-        is_same = self.accepted is not None and self.accepted.value == proposal.value
-        return self.become(promised=proposal.number) if is_same else super().take(proposal)
+        if self.accepted is None or self.accepted.value != proposal.value:
+            return super().take(proposal)
+        # Without this announcement the step would be no acceptance, and Paxos would stay safe.
+        return self.become(promised=proposal.number).send(self.learners, Accepted(proposal))
 
 
 class SameValue(Paxos):
