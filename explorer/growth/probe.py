@@ -19,7 +19,8 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from everyway.explorer.control.deadline import try_until
+from everyway.explorer.control.deadline import end_of_check, try_until
+from everyway.explorer.control.memory import MemoryBudget
 from everyway.language.boundary import bound_of, boundary_of, parts_of
 from everyway.language.semantics.bound import MESSAGES, Bound, size_of
 from everyway.language.semantics.definition import UndeliverableCap
@@ -346,7 +347,11 @@ def with_room_for_jumps(growth: Growth, system: TransitionSystem) -> Growth:
 
 
 def probe_growth(
-    system: TransitionSystem, seed: int = 0, patience: float = 2, max_seconds: float = MAX_SECONDS
+    system: TransitionSystem,
+    seed: int = 0,
+    patience: float = 2,
+    max_seconds: float = MAX_SECONDS,
+    must_abort: Callable[[], bool] | None = None,
 ) -> Growth | None:
     """Return what grows in a system, for a hint. The probe has its own instance, and no error ends the check."""
 
@@ -356,7 +361,7 @@ def probe_growth(
         return growth and with_room_for_jumps(growth, own)
 
     try:
-        return try_until(time.monotonic() + max_seconds, probe)
+        return try_until(time.monotonic() + max_seconds, probe, must_abort)
     except Exception:  # a plain system may raise anything beyond the states that were searched
         return None
 
@@ -385,7 +390,15 @@ class GrowthWatch:
         if self._is_capped and isinstance(system, System):
             system = system.replace(undeliverable_cap=UndeliverableCap())
         self._probes += 1
-        self.growth = probe_growth(system, seed=self._probes, patience=1 + self._probes)
+        is_over = end_of_check()
+        # The states of the search are still in memory, so the probe shares their limit.
+        memory = MemoryBudget()
+        self.growth = probe_growth(
+            system,
+            seed=self._probes,
+            patience=1 + self._probes,
+            must_abort=lambda: is_over() or memory.is_reached(),
+        )
         return self.growth
 
 
