@@ -165,7 +165,7 @@ def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> st
             return f"{_names(starved)} may depend on timeout {timer.handler} of {timer.node}, which does not fire"
         clause = what_breaks([found], quoted(claim_of(found.verdict.property)))
         if assumes_endless_traffic(found.verdict.path or ()):
-            return f"{clause} only if the counter has no end"
+            return f"{clause} if the counter has no end"
         return f"{clause} in an unconfirmed run"
     in_time = " in time" if frontier.ended_by is Ending.MAX_SECONDS else ""
     if frontier.too_wide_bound:

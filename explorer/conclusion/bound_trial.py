@@ -95,7 +95,7 @@ def try_bound(
     )
     bounded, decision, conclusion = search_and_conclude(bounded, PORTFOLIO, allowance)
     search = decision.search
-    verdicts = tuple(_unless_traffic_ends(bounded, verdict) for verdict in conclusion.verdicts)
+    verdicts = tuple(unless_traffic_ends(bounded, verdict) for verdict in conclusion.verdicts)
     result = TrialResult.UNDECIDED
     if not decision.audit.difference:
         result = _result_of(bounded, search, verdicts, on_stall, accepts_stall=accepts_stall)
@@ -120,22 +120,18 @@ def may_traffic_end(check: Check, path: Path) -> bool:
     return not traffic_persists(path, check.system, largest_number(check.system, check.properties, path))
 
 
-def _unless_traffic_ends(check: Check, verdict: Verdict) -> Verdict:
+def unless_traffic_ends(check: Check, verdict: Verdict) -> Verdict:
+    """Leave a violation or a reached goal undecided if its run needs endless traffic that is not known to last."""
     if verdict.path is None or not may_traffic_end(check, verdict.path):
         return verdict
     if verdict.outcome is not Outcome.VIOLATED:
         return Verdict(verdict.property, Outcome.UNKNOWN, why="reached if the counter has no end")
-    return as_conditional(check, verdict)
-
-
-def as_conditional(check: Check, violation: Verdict) -> Verdict:
-    """Return the undecided verdict for a violation whose numbered traffic may end."""
     assert isinstance(check.system, System)
     return Verdict(
-        violation.property,
+        verdict.property,
         Outcome.UNKNOWN,
         why="violated if the counter has no end",
-        unconfirmed=Unconfirmed(evolve(violation, is_shortest=False), check.system.copy_bound),
+        unconfirmed=Unconfirmed(evolve(verdict, is_shortest=False), check.system.copy_bound),
         undecided_by=UndecidedBy.LIMIT,
     )
 

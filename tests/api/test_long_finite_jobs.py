@@ -57,6 +57,10 @@ def short_runs(monkeypatch):
     monkeypatch.setattr("everyway.language.semantics.numbered_cycles.STEPS_FOR_TIMEOUT", 100)
 
 
+def quick_search(*arguments, **options):
+    return ew.climb(*arguments, within=math.inf, max_work=2, workers=1, quick=True, **options)
+
+
 class Limit(Enum):
     ROWS = 7_000
 
@@ -175,18 +179,27 @@ def test_a_run_that_needs_endless_traffic_stays_in_the_report(short_runs):
 @pytest.mark.parametrize(
     ("chunks", "ending"),
     [
-        (10**6, 'Undecided: "never aborted" is broken without faults only if the counter has no end'),
+        (10**6, 'Undecided: "never aborted" is broken without faults if the counter has no end'),
         (math.inf, 'Bug found: "never aborted" is broken without faults, provided that'),
     ],
     ids=["finite", "endless"],
 )
-def test_the_automatic_search_accuses_only_a_job_without_an_end(short_runs, chunks, ending):
+def test_the_automatic_search_accuses_only_a_job_without_an_end(short_runs, chunks, ending, tmp_path):
     class Faultless(Upload):
         assumes = (ew.assume(crashes=0, premature=0),)
 
     model = Faultless(chunks, has_deadline=True)
-    found = ew.climb(model, within=math.inf, max_work=2, workers=1, quick=True)
-    assert describe_outcome(found).startswith(ending)
+    for resumes in (False, True):
+        found = quick_search(model, checkpoints=tmp_path, resumes=resumes)
+        assert describe_outcome(found).startswith(ending)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("chunks", "is_reached"), [(10**6, False), (math.inf, True)])
+def test_without_faults_only_an_endless_job_reaches_its_deadline(short_runs, chunks, is_reached):
+    goal = ew.possible(lambda world: world["sender"].phase == "aborted", name="aborts")
+    standing = quick_search(Upload(chunks, has_deadline=True), goal)["aborts"]
+    assert (standing.outcome is ew.Outcome.HOLDS and standing.needs is None) is is_reached
 
 
 @pytest.mark.slow

@@ -14,7 +14,6 @@ from .checks.result import AttemptResult, CheckResult
 from .checks.tasks import TaskFailure
 from .ending import ClimbLimits
 from .knowledge.doubted import open_doubts
-from .knowledge.endless_traffic import with_lasting_traffic
 from .knowledge.implications import open_promises
 from .knowledge.recording import (
     add_difference,
@@ -85,7 +84,6 @@ class Agenda:
         if result.stopped_by in self._limits.stopped_by and not result.states:
             return  # it was aborted
         result = with_confirmed_goals(self._evidence, config, result, self._limits.deadline)
-        result = with_lasting_traffic(self._evidence, config, request.bound, result, self._limits.deadline)
         kept = [
             verdict for verdict in result.verdicts if not is_refuted_stall(self._evidence, config, verdict)
         ]

@@ -8,6 +8,7 @@ enabled, serves all budgets: each check just starts from a state with another bu
 from __future__ import annotations
 
 import math
+import time
 from typing import Any
 
 from attrs import asdict, evolve
@@ -18,11 +19,13 @@ from everyway.automatic.novelty.search import NoveltySearch
 from everyway.automatic.novelty.strategy import Strategy
 from everyway.automatic.rounds.search import RoundSearch
 from everyway.explorer.check import Check
+from everyway.explorer.conclusion.bound_trial import unless_traffic_ends
 from everyway.explorer.conclusion.early_timeouts import (
     waiting_promises,
     with_early_timeouts,
     without_premature,
 )
+from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
@@ -126,6 +129,7 @@ class CachedChecker:
         system = with_budgets(self._system, faults)
         check = Check(system, properties, limits=limits or Limits(), symmetry=symmetry, reduce=reduces)
         tested = {(prop.name, bool(faults.crashes)) for prop in properties}
+        check_limits = CheckLimits.of(check.limits, time.monotonic())
         decision = decide(
             check,
             SharedTableEngine(
@@ -136,6 +140,10 @@ class CachedChecker:
             starts=initial_states(self._system, faults),
             is_engine_metered=True,
         )
+        if bound_of(system) != self._given_bound:  # a guessed bound may hide the end of a long finite job
+            with check_limits.applied():
+                verdicts = [unless_traffic_ends(check, verdict) for verdict in decision.verdicts]
+            decision = decision.with_verdicts(verdicts)
         # Later checks must neither go on testing a symmetry, nor inherit a cap or numbered cycles.
         search = decision.search
         if search.tables.symmetry is None and not (search.is_capped or search.has_numbered_cycles):
