@@ -13,7 +13,6 @@ from everyway.explorer.conclusion.bound_trial import (
     BoundTrial,
     TrialResult,
     assumes_endless_traffic,
-    may_traffic_end,
     needs_endless_traffic,
     try_bound,
 )
@@ -174,10 +173,8 @@ class TrialOfGrowth:
                 accepts_stall=self._accepts_stall,
             )
         except ModelError as error:  # the paused search would take it for an error in its own state
-            path = schedule_of_error(error)
-            if not may_traffic_end(check.with_added_bound(growth.bound), path):
-                self.is_guess = assumes_endless_traffic(path)
-                self._failure = _with_assumption(error, growth) if self.is_guess else error
+            self.is_guess = assumes_endless_traffic(schedule_of_error(error))
+            self._failure = _with_assumption(error, growth) if self.is_guess else error
             return None
         if trial.result in (TrialResult.STALL, TrialResult.TRAFFIC):
             self._doubts = {

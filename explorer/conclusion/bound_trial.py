@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from enum import Enum, auto
+from functools import partial
 
 from attrs import evolve, frozen
 
@@ -92,6 +93,7 @@ def try_bound(
         spent_seconds=spent_seconds,
         max_work_with_all_violated=WORK_WITH_VIOLATION,
         reason_to_stop=stopping_at_work(TRIAL_WORK),
+        may_traffic_end=partial(may_traffic_end, bounded),
     )
     bounded, decision, conclusion = search_and_conclude(bounded, PORTFOLIO, allowance)
     search = decision.search

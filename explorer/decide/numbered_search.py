@@ -113,9 +113,13 @@ def _search_and_confirm(
             decision = search(numbered)
         except ModelError as error:
             run = schedule_of_error(error)
-            if first.search.time_limit.try_call(partial(is_confirmed_error, numbered, error, run)):
-                raise
-            return _NumberedResult(None, rule, dict.fromkeys(promises, run))
+            time_limit = first.search.time_limit
+            if not time_limit.try_call(partial(is_confirmed_error, numbered, error, run)):
+                return _NumberedResult(None, rule, dict.fromkeys(promises, run))
+            may_end = time_limit.try_call(partial(allowance.may_traffic_end, run))
+            if may_end is None or may_end:
+                return _NumberedResult(None, rule, {})
+            raise
         fired_within = rule.fired
         may_ignore = bool if searches < MAX_NUMBERED_SEARCHES else None
         timers = find_waiting_timers(

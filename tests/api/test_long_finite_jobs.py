@@ -202,24 +202,37 @@ def test_without_faults_only_an_endless_job_reaches_its_deadline(short_runs, chu
     assert (standing.outcome is ew.Outcome.HOLDS and standing.needs is None) is is_reached
 
 
+class Impatient(Sender):
+    @ew.choice
+    def complain(self):
+        if self.phase == "aborted":
+            raise TimeoutError
+
+
+class FailingUpload(Upload):
+    def nodes(self):
+        return {"sender": Impatient(self.chunks, has_deadline=True)}
+
+    def promises(self):
+        return [ew.always(lambda world: world["sender"].phase != "", name="has a phase")]
+
+
 @pytest.mark.slow
 def test_an_error_that_needs_endless_traffic_says_how_to_search_on(short_runs):
-    class Impatient(Sender):
-        @ew.choice
-        def complain(self):
-            if self.phase == "aborted":
-                raise TimeoutError
-
-    class Failing(ew.Protocol):
-        def nodes(self):
-            return {"sender": Impatient(math.inf, has_deadline=True)}
-
     with pytest.raises(ew.ModelError, match=r"assumes that sender\.sent grows for ever.*max_states"):
-        ew.check(
-            Failing(),
-            ew.always(lambda world: world["sender"].phase != "", name="has a phase"),
-            max_states=300,
-        )
+        ew.check(FailingUpload(), max_states=300)
+
+
+@pytest.mark.slow
+def test_a_single_check_raises_no_error_that_the_end_of_a_job_prevents(short_runs):
+    assert ew.check(FailingUpload(1_000), max_states=300).outcome is ew.Outcome.UNKNOWN
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("chunks", "step"), [(10**6, "times out too soon"), (math.inf, "times out")])
+def test_the_error_of_a_finite_job_needs_a_premature_timeout(short_runs, chunks, step):
+    with pytest.raises(ew.ModelError, match=f"1. sender {step}: deadline"):
+        quick_search(FailingUpload(chunks))
 
 
 @pytest.mark.slow
