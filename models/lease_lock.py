@@ -15,11 +15,11 @@ else can happen, which models accurate clocks, no pauses and long enough leases.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Any, ClassVar
 
-from attrs import evolve, frozen
+from attrs import astuple, evolve, frozen
 
 from everyway.invariants import Property, always, broken, eventually_always, every_step, possible
 from everyway.invariants.machinery.needs import Excuse, needs
@@ -29,6 +29,7 @@ from everyway.language import (
     REMOVED,
     Action,
     Event,
+    Kind,
     Message,
     Node,
     NodeId,
@@ -197,6 +198,8 @@ class Storage(Node):
 
 # Properties.
 
+QUEUES = (tuple, frozenset, Mapping)
+
 
 def applied_writes(event: Event) -> Iterator[tuple[NodeId, int | None]]:
     """Yield the client and, if the step shows it, the token of each write that the storage records or confirms."""
@@ -213,12 +216,33 @@ def applied_writes(event: Event) -> Iterator[tuple[NodeId, int | None]]:
             yield reply.to, tokens.get(reply.to)
 
 
+def unanswered_write(event: Event) -> tuple[NodeId, int] | None:
+    """Return the client and token of a write that the storage records in a step, without answering any client."""
+    after, request = event.after, event.action.envelope
+    if not (isinstance(after, Storage) and request and isinstance(request.message, Write)):
+        return None
+    is_recorded = after != event.before and after.seen == request.message.token
+    answers = any(isinstance(reply.message, (Written, Refused)) for reply in event.action.sent)
+    return (request.sender, request.message.token) if is_recorded and not answers else None
+
+
 def changes_added_field(event: Event) -> bool:
     """Return whether a step changes a field of the storage other than ``seen``."""
     before, after = event.before, event.after
     if not (isinstance(before, Storage) and isinstance(after, Storage)):
         return False
     return evolve(after, seen=before.seen) != before
+
+
+def only_empties_queues(event: Event) -> bool:
+    """Return whether every field that a step changes is a collection that loses entries."""
+    assert event.before is not None
+    assert event.after is not None
+    values = zip(astuple(event.before, recurse=False), astuple(event.after, recurse=False), strict=True)
+    changes = [(old, new) for old, new in values if new != old]
+    return all(
+        isinstance(old, QUEUES) and isinstance(new, QUEUES) and len(new) < len(old) for old, new in changes
+    )
 
 
 @frozen
@@ -231,8 +255,12 @@ class InOrder(Observer):
     """The index of the latest grant whose write was applied."""
     stale: NodeId | None = None
     """The client whose write was applied after that of a later holder."""
+
+    # The following fields change only in an edited model.
     remembered: frozenset[tuple[NodeId, int | None]] = frozenset()
-    """The client and token of each write that has changed more than ``Storage.seen``, as in an edited storage."""
+    """The client and token of each write that has changed more than ``Storage.seen``."""
+    unconfirmed: tuple[int, ...] = ()
+    """The index of the grant of each write that was recorded in order, and is not confirmed yet."""
 
     def observe(self, event: Event) -> InOrder:
         order = self
@@ -241,13 +269,22 @@ class InOrder(Observer):
                 grant = (envelope.to, envelope.message.token)
                 if grant not in order.granted:
                     order = evolve(order, granted=(*order.granted, grant))
+        write = unanswered_write(event)
+        if write in order.granted and (place := order.granted.index(write)) >= order.newest_recorded:
+            return evolve(order, unconfirmed=(*order.unconfirmed, place)).remembering(write, event)
         for client, token in applied_writes(event):
+            awaited = [place for place in order.unconfirmed if order.granted[place][0] == client]
+            if awaited and token is None:
+                order = order.confirmed(awaited[0], event)
+                continue
             if (client, token) in self.remembered and event.after == event.before:
                 continue  # applying this write changes the storage, so this step only confirms it again
-            order = order.landed(client, token)
-            if changes_added_field(event):
-                order = evolve(order, remembered=order.remembered | {(client, token)})
+            order = order.landed(client, token).remembering((client, token), event)
         return order
+
+    def remembering(self, write: tuple[NodeId, int | None], event: Event) -> InOrder:
+        """Add a write to ``remembered`` if its step has changed an added field."""
+        return evolve(self, remembered=self.remembered | {write}) if changes_added_field(event) else self
 
     def landed(self, client: NodeId, token: int | None) -> InOrder:
         """Return the observer after a client's write was applied. An unknown token stands for its latest grant."""
@@ -257,33 +294,71 @@ class InOrder(Observer):
             place = max(
                 (index for index, (holder, _) in enumerate(self.granted) if holder == client), default=-1
             )
-        return evolve(self, stale=client) if place < self.newest else evolve(self, newest=place)
+        return evolve(self, stale=client) if place < self.newest_recorded else evolve(self, newest=place)
+
+    def confirmed(self, place: int, event: Event) -> InOrder:
+        """Return the observer after a late confirmation. Its order matters only if that step stores something."""
+        if place < self.newest and not only_empties_queues(event):
+            client, _ = self.granted[place]
+            return evolve(self, stale=client)
+        index = self.unconfirmed.index(place)
+        others = self.unconfirmed[:index] + self.unconfirmed[index + 1 :]
+        return evolve(self, newest=max(self.newest, place), unconfirmed=others)
+
+    @property
+    def newest_recorded(self) -> int:
+        """The index of the latest grant whose write was applied, or awaits its confirmation."""
+        return max((self.newest, *self.unconfirmed))
 
 
 @always
 def no_stale_write(world: World) -> Any:
     """An earlier holder's write is never applied after a later holder's.
 
-    A write counts as applied when the storage changes ``seen`` for it, or sends ``Written``. If your storage applies
-    writes in another step, or to another field, adapt ``applied_writes``.
+    A write counts as applied when the storage changes ``seen`` for it, or sends ``Written``. A late ``Written`` for
+    a write that was recorded in order counts only if its step stores something. If your storage applies writes in
+    another step, or to another field, adapt ``applied_writes``.
     """
     history = world.observer("order")
     if history.stale is None:
         return True
-    newer, _ = history.granted[history.newest]
+    newer, _ = history.granted[history.newest_recorded]
     return broken(
         f"{history.stale}'s write was applied after that of {newer}, which held the lock later", history.stale
     )
 
 
+@frozen
+class LeaseExpiry(Observer):
+    """Detects an edited service that marks a lease as expired, and removes its holder only at the next request."""
+
+    is_marked: bool = False
+    """Whether a timeout, choice or suspicion has changed the service during the current lease."""
+
+    def observe(self, event: Event) -> LeaseExpiry:
+        was, now = event.before, event.after
+        if not (isinstance(was, LockService) and isinstance(now, LockService)):
+            return self
+        if now.holder != was.holder or now.token != was.token:
+            return LeaseExpiry()
+        if now != was and event.kind in (Kind.TIMEOUT, Kind.CHOICE, Kind.SUSPICION):
+            return LeaseExpiry(is_marked=True)
+        return self
+
+
 @every_step
 def only_the_holder_releases(before: World, action: Action, after: World) -> Any:
-    """A lease ends only by expiring or by its holder's release."""
+    """A lease ends only by expiring or by its holder's release.
+
+    Model expiry as a timeout of the service, which frees the lock or only marks the lease as expired.
+    """
     (was,), (now,), envelope = before.nodes(LockService), after.nodes(LockService), action.envelope
     is_new_grant = now.token != was.token and any(isinstance(one.message, Granted) for one in action.sent)
     if is_new_grant and now.holder is None and not action.crashed:
         return broken(f"{now.id} granted the lock, and still regards it as free", now)
     if envelope is None or action.crashed or was.holder in (None, now.holder, envelope.sender):
+        return True
+    if "expiry" in before.roster.observers and before.observer("expiry").is_marked:
         return True
     return broken(f"{envelope.sender} released the lock of {was.holder}", [envelope.sender, str(was.holder)])
 
@@ -351,7 +426,7 @@ class LeaseLock(Protocol):
         return [f"C{k}" for k in range(1, self.clients + 1)]
 
     def observers(self) -> dict[str, Observer]:
-        return {"order": InOrder()}
+        return {"order": InOrder(), "expiry": LeaseExpiry()}
 
     def interchangeable(self) -> Iterable[Iterable[NodeId]]:
         return [self.client_names]

@@ -36,6 +36,25 @@ REMEMBERS_WRITES = {
     "become(seen=": "become(applied=(*self.applied, write.token), seen=",
 }
 CONFIRM_AGAIN = "if write.token in self.applied:\n            return self.send(client, Written())\n        "
+CONFIRMS_LATER = {
+    "    seen: int =": "    owed: tuple = durable(())\n    value: object = durable(None)\n    seen: int =",
+    ").send(client, Written())": ", value=client, owed=(*self.owed, client))",
+    "    @on(Write)\n": (
+        "    @choice\n"
+        "    def confirm(self):\n"
+        "        for index, client in enumerate(self.owed):\n"
+        "            yield self.become(owed=self.owed[:index] + self.owed[index + 1 :]).send(client, Written())\n\n"
+        "    @on(Write)\n"
+    ),
+}
+APPLIES_LATER = CONFIRMS_LATER | {", value=client,": ",", "become(owed=": "become(value=client, owed="}
+EXPIRES_LAZILY = {
+    "    token: int = durable(0)": "    is_over: bool = durable(False)\n    token: int = durable(0)",
+    "is not None:\n            return LATER": "is not None and not self.is_over:\n            return LATER",
+    "is not None:\n            return self.become(holder=None)": (
+        "is not None and not self.is_over:\n            return self.become(is_over=True)"
+    ),
+}
 PRE_CANDIDATE = {
     '    LEADER = "leader"\n': '    LEADER = "leader"\n    PRE_CANDIDATE = "pre-candidate"\n',
     "            return self.candidacy(min(terms))": (
@@ -116,6 +135,23 @@ WRONG = [
         REMEMBERS_WRITES | {FENCING: f"{CONFIRM_AGAIN}if True:"},
     ),
     wrong("lease-lock", "records no holder", "only the holder releases", {"holder=client, ": ""}),
+    wrong(
+        "lease-lock", "keeps the mark of an expired lease", "only the holder releases", EXPIRES_LAZILY, Case()
+    ),
+    wrong("lease-lock", "applies checked writes in any order", "no stale write", APPLIES_LATER),
+    wrong(
+        "lease-lock",
+        "confirms later without fencing",
+        "no stale write",
+        CONFIRMS_LATER | {FENCING: "if True:"},
+    ),
+    wrong(
+        "lease-lock",
+        "confirms later and forgets the token",
+        "no stale write",
+        CONFIRMS_LATER | {"seen: int = durable": "seen: int = volatile"},
+        Case(clients=2, crashes=1, restarts=1),
+    ),
     wrong("lease-lock", "sends no token", "no stale write", {"Write(self.token)": "Write(0)"}),
     wrong(
         "lease-lock",
@@ -225,6 +261,16 @@ RIGHT = [
         "lease-lock",
         "checks in the handler",
         {"return write.token >= self.seen": "return True", FENCING: "if write.token >= self.seen:"},
+    ),
+    right("lease-lock", "confirms later", CONFIRMS_LATER, Case(clients=2, duplicates=1)),
+    right(
+        "lease-lock",
+        "applies checked writes in order",
+        APPLIES_LATER | {"enumerate(self.owed)": "enumerate(self.owed[:1])"},
+        Case(clients=2, duplicates=1),
+    ),
+    right(
+        "lease-lock", "expires lazily", EXPIRES_LAZILY | {"holder=client, ": "holder=client, is_over=False, "}
     ),
     right("multi-paxos", "has flexible quorums", ONE_PROMISE | ALL_VOTES, Case(slots=1)),
     right(
