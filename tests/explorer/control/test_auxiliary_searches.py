@@ -130,6 +130,29 @@ class Resending(Protocol):
         return {"client": Resender(), "server": Refuser()}
 
 
+@frozen
+class Sampler(Node):
+    """It fails only if its timeout fires in the first round."""
+
+    beats: int = durable(0)
+    sample: int | None = durable(None)
+    has_failed: bool = durable(False)
+
+    @choice
+    def beat(self):
+        return self.become(beats=self.beats + 1, has_failed=self.sample == 0)
+
+    @timeout
+    def take_sample(self):
+        if self.sample is None:
+            return self.become(sample=self.beats)
+
+
+class Sampling(Protocol):
+    def nodes(self):
+        return {"node": Sampler()}
+
+
 ANSWERED = eventually(lambda world: world["client"].is_answered, name="answered")
 SAFE = always(lambda world: world["client"].attempt >= 0, name="safe")
 VACUOUS = always(lambda world: world["client"].attempt >= 0 or world.is_up("client"), name="vacuous")
@@ -191,6 +214,12 @@ def lasting_traffic():
         report = single(Retries(has_alarm=True), silent, bound=BOUND)()
     with interruptible(), CheckLimits.of(report.check.limits, report.began).applied():
         assert not traffic_persists(report.verdicts[0].path, report.system, largest=1_000)
+
+
+def early_round():
+    works = always(lambda world: not world["node"].has_failed, name="works")
+    with patch("everyway.language.semantics.numbered_cycles.STEPS_FOR_TIMEOUT", 100):
+        return single(Sampling(), works, bound="node.beats=4")()
 
 
 def rounds():
@@ -266,6 +295,7 @@ SEARCHES = [
     ),
     Row("numbered_cycles.NumberedCycles.widened", BESIDE_TRAFFIC),
     Row("numbered_cycles.NumberedCycles.timers", BESIDE_TRAFFIC),
+    Row("postponement.PostponedRun.has_same_verdict", early_round, grants_pass=True),
     Row("shape_cycles.ShapeCycle.lasts", BESIDE_TRAFFIC),
     Row(
         "fitted_faults._sample_runs",
