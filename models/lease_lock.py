@@ -17,9 +17,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum
-from typing import Any, ClassVar
+from typing import Any, ClassVar, NamedTuple
 
-from attrs import astuple, evolve, frozen
+from attrs import asdict, astuple, evolve, frozen
 
 from everyway.invariants import Property, always, broken, eventually_always, every_step, possible
 from everyway.invariants.machinery.needs import Excuse, needs
@@ -226,23 +226,48 @@ def unanswered_write(event: Event) -> tuple[NodeId, int] | None:
     return (request.sender, request.message.token) if is_recorded and not answers else None
 
 
-def changes_added_field(event: Event) -> bool:
-    """Return whether a step changes a field of the storage other than ``seen``."""
-    before, after = event.before, event.after
-    if not (isinstance(before, Storage) and isinstance(after, Storage)):
-        return False
-    return evolve(after, seen=before.seen) != before
+class Change(NamedTuple):
+    """A field of the storage, with its values before and after a step."""
+
+    field: str
+    old: Any
+    new: Any
+
+    @property
+    def overwrites(self) -> bool:
+        """Whether a value is lost. A number that rises may be a counter, which equals a token by chance."""
+        is_rising = isinstance(self.old, int) and isinstance(self.new, int) and self.new > self.old
+        return bool(self.old) and not is_rising
+
+
+def storage_changes(event: Event) -> Iterator[Change]:
+    """Yield the fields of the storage that a step changes."""
+    if isinstance(event.before, Storage):
+        for field, old in asdict(event.before, recurse=False).items():
+            if (new := getattr(event.after, field)) != old:
+                yield Change(field, old, new)
 
 
 def only_empties_queues(event: Event) -> bool:
     """Return whether every field that a step changes is a collection that loses entries."""
-    assert event.before is not None
-    assert event.after is not None
-    values = zip(astuple(event.before, recurse=False), astuple(event.after, recurse=False), strict=True)
-    changes = [(old, new) for old, new in values if new != old]
     return all(
-        isinstance(old, QUEUES) and isinstance(new, QUEUES) and len(new) < len(old) for old, new in changes
+        isinstance(old, QUEUES) and isinstance(new, QUEUES) and len(new) < len(old)
+        for _, old, new in storage_changes(event)
     )
+
+
+def stored_values(event: Event, answer: type[Message]) -> Iterator[Change]:
+    """Yield the changes that copy a write's client or contents to an added field, if the step sends this answer."""
+    request = event.action.envelope
+    if not (request and isinstance(request.message, Write)):
+        return
+    if not any(isinstance(reply.message, answer) for reply in event.action.sent):
+        return
+    contents = (request.sender, request.message, *astuple(request.message, recurse=False))
+    for change in storage_changes(event):
+        parts = change.new if isinstance(change.new, tuple) and change.new else (change.new,)
+        if change.field != "seen" and all(part in contents for part in parts):
+            yield change
 
 
 @frozen
@@ -261,6 +286,8 @@ class InOrder(Observer):
     """The client and token of each write that has changed more than ``Storage.seen``."""
     unconfirmed: tuple[int, ...] = ()
     """The index of the grant of each write that was recorded in order, and is not confirmed yet."""
+    data_fields: frozenset[str] = frozenset()
+    """The added fields in which a confirmed write was stored. A refused write must not overwrite them."""
 
     def observe(self, event: Event) -> InOrder:
         order = self
@@ -269,6 +296,10 @@ class InOrder(Observer):
                 grant = (envelope.to, envelope.message.token)
                 if grant not in order.granted:
                     order = evolve(order, granted=(*order.granted, grant))
+        for change in stored_values(event, Refused):
+            if change.field in self.data_fields and change.overwrites:
+                assert event.action.envelope is not None
+                return order.landed(event.action.envelope.sender, event.message.token)
         write = unanswered_write(event)
         if write in order.granted and (place := order.granted.index(write)) >= order.newest_recorded:
             return evolve(order, unconfirmed=(*order.unconfirmed, place)).remembering(write, event)
@@ -283,8 +314,11 @@ class InOrder(Observer):
         return order
 
     def remembering(self, write: tuple[NodeId, int | None], event: Event) -> InOrder:
-        """Add a write to ``remembered`` if its step has changed an added field."""
-        return evolve(self, remembered=self.remembered | {write}) if changes_added_field(event) else self
+        """Update ``remembered`` and ``data_fields`` if the step of a write has changed an added field."""
+        if all(change.field == "seen" for change in storage_changes(event)):
+            return self
+        data_fields = self.data_fields | {change.field for change in stored_values(event, Written)}
+        return evolve(self, remembered=self.remembered | {write}, data_fields=data_fields)
 
     def landed(self, client: NodeId, token: int | None) -> InOrder:
         """Return the observer after a client's write was applied. An unknown token stands for its latest grant."""
@@ -313,11 +347,11 @@ class InOrder(Observer):
 
 @always
 def no_stale_write(world: World) -> Any:
-    """An earlier holder's write is never applied after a later holder's.
+    """An earlier holder's write is never applied after a later holder's. The answer ``Written`` counts as applying it.
 
-    A write counts as applied when the storage changes ``seen`` for it, or sends ``Written``. A late ``Written`` for
-    a write that was recorded in order counts only if its step stores something. If your storage applies writes in
-    another step, or to another field, adapt ``applied_writes``.
+    So does a change of ``seen``, or of a field in which confirmed writes are stored. A late ``Written`` for a write
+    that was recorded in order counts only if its step stores something. If your storage applies writes in another way,
+    adapt ``applied_writes``.
     """
     history = world.observer("order")
     if history.stale is None:
@@ -353,9 +387,10 @@ def only_the_holder_releases(before: World, action: Action, after: World) -> Any
     Model expiry as a timeout of the service, which frees the lock or only marks the lease as expired.
     """
     (was,), (now,), envelope = before.nodes(LockService), after.nodes(LockService), action.envelope
-    is_new_grant = now.token != was.token and any(isinstance(one.message, Granted) for one in action.sent)
-    if is_new_grant and now.holder is None and not action.crashed:
-        return broken(f"{now.id} granted the lock, and still regards it as free", now)
+    grantees = [one.to for one in action.sent if isinstance(one.message, Granted)]
+    if grantees and now.token != was.token and now.holder not in grantees and not action.crashed:
+        state = "free" if now.holder is None else f"held by {now.holder}"
+        return broken(f"{now.id} granted the lock to {grantees[0]}, and still regards it as {state}", now)
     if envelope is None or action.crashed or was.holder in (None, now.holder, envelope.sender):
         return True
     if "expiry" in before.roster.observers and before.observer("expiry").is_marked:

@@ -65,6 +65,15 @@ PRE_CANDIDATE = {
 }
 
 
+def with_storage_field(*, written, refused, default=None):
+    """Return the edits that add a field to the storage of lease-lock, with its value after each answer."""
+    return {
+        "    seen: int =": f"    added: object = durable({default})\n    seen: int =",
+        "become(seen=": f"become(added={written}, seen=",
+        "self.send(client, Refused())": f"self.become(added={refused}).send(client, Refused())",
+    }
+
+
 def wrong(name, mistake, promise, edits, case=None):
     return pytest.param(name, promise, edits, case or CASES[name], id=f"{name} {mistake}")
 
@@ -151,6 +160,21 @@ WRONG = [
         "no stale write",
         CONFIRMS_LATER | {"seen: int = durable": "seen: int = volatile"},
         Case(clients=2, crashes=1, restarts=1),
+    ),
+    *(
+        wrong(
+            "lease-lock",
+            f"stores {value} although it refuses",
+            "no stale write",
+            with_storage_field(written=value, refused=value),
+        )
+        for value in ("client", "write.token", "(client, write.token)")
+    ),
+    wrong(
+        "lease-lock",
+        "grants a held lock",
+        "only the holder releases",
+        {"return LATER": "return self.become(token=self.token + 1).send(client, Granted(self.token + 1))"},
     ),
     wrong("lease-lock", "sends no token", "no stale write", {"Write(self.token)": "Write(0)"}),
     wrong(
@@ -271,6 +295,19 @@ RIGHT = [
     ),
     right(
         "lease-lock", "expires lazily", EXPIRES_LAZILY | {"holder=client, ": "holder=client, is_over=False, "}
+    ),
+    right(
+        "lease-lock",
+        "records the last refusal",
+        with_storage_field(written="self.added", refused="client"),
+        Case(),
+    ),
+    *(
+        right("lease-lock", change, with_storage_field(written=value, refused=value, default=default), Case())
+        for change, value, default in [
+            ("counts requests", "self.added + 1", 0),
+            ("logs requests", "(*self.added, client)", ()),
+        ]
     ),
     right("multi-paxos", "has flexible quorums", ONE_PROMISE | ALL_VOTES, Case(slots=1)),
     right(
