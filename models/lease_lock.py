@@ -347,7 +347,7 @@ class InOrder(Observer):
 
 @always
 def no_stale_write(world: World) -> Any:
-    """An earlier holder's write is never applied after a later holder's. The answer ``Written`` counts as applying it.
+    """An earlier holder's write is never applied after a later holder's. Confirming a write counts as applying it.
 
     So does a change of ``seen``, or of a field in which confirmed writes are stored. A late ``Written`` for a write
     that was recorded in order counts only if its step stores something. If your storage applies writes in another way,
