@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from enum import Enum, auto
-from functools import partial
 
 from attrs import evolve, frozen
 
@@ -93,7 +92,7 @@ def try_bound(
         spent_seconds=spent_seconds,
         max_work_with_all_violated=WORK_WITH_VIOLATION,
         reason_to_stop=stopping_at_work(TRIAL_WORK),
-        may_traffic_end=partial(may_traffic_end, bounded),
+        is_bound_guessed=True,
     )
     bounded, decision, conclusion = search_and_conclude(bounded, PORTFOLIO, allowance)
     search = decision.search
@@ -113,18 +112,19 @@ def assumes_endless_traffic(path: Path) -> bool:
     return bool(ignored_fields(visit.action for visit in path))
 
 
-def may_traffic_end(check: Check, path: Path) -> bool:
+def _may_traffic_end(check: Check, path: Path) -> bool:
     """Return whether a run of a check within a bound assumes endless traffic that is not known to last."""
     if not assumes_endless_traffic(path):
         return False
-    from everyway.explorer.safeguards.stalls.persistence import traffic_persists  # few checks need it
+    from everyway.explorer.safeguards.stalls.persistence import CounterRun, follow_traffic  # rarely needed
 
-    return not traffic_persists(path, check.system, largest_number(check.system, check.properties, path))
+    largest = largest_number(check.system, check.properties, path)
+    return follow_traffic(path, check.system, largest) is not CounterRun.LASTS
 
 
 def unless_traffic_ends(check: Check, verdict: Verdict) -> Verdict:
     """Leave a violation or a reached goal undecided if its run needs endless traffic that is not known to last."""
-    if verdict.path is None or not may_traffic_end(check, verdict.path):
+    if verdict.path is None or not _may_traffic_end(check, verdict.path):
         return verdict
     if verdict.outcome is not Outcome.VIOLATED:
         return Verdict(verdict.property, Outcome.UNKNOWN, why="reached if the counter has no end")

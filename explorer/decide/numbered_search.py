@@ -12,6 +12,7 @@ from attrs import evolve, frozen
 from everyway.explorer.control import prices
 from everyway.explorer.engine import Allowance, Search_co
 from everyway.explorer.engines.bounded_search import schedule_of_error
+from everyway.explorer.growth.largest_number import largest_number
 from everyway.explorer.portfolio.routes import explicit_work
 from everyway.explorer.safeguards.stalls.held_timers import WaitingTimers, doubt_if_held, find_waiting_timers
 from everyway.explorer.safeguards.stalls.numbered_traffic import (
@@ -116,8 +117,7 @@ def _search_and_confirm(
             time_limit = first.search.time_limit
             if not time_limit.try_call(partial(is_confirmed_error, numbered, error, run)):
                 return _NumberedResult(None, rule, dict.fromkeys(promises, run))
-            may_end = time_limit.try_call(partial(allowance.may_traffic_end, run))
-            if may_end is None or may_end:
+            if not time_limit.try_call(partial(_accepts_traffic, run, system, promises, allowance)):
                 return _NumberedResult(None, rule, {})
             raise
         fired_within = rule.fired
@@ -144,8 +144,27 @@ def _search_and_confirm(
     expansions = rule.expansions
     confirm = partial(confirm_verdicts, numbered, decision.search, decision.verdicts)
     confirmed, early_runs = decision.search.time_limit.try_call(confirm) or NumberedVerdicts([], {})
+
+    def has_accepted_traffic(verdict: Verdict) -> bool:
+        if verdict.path is None or allowance.is_bound_guessed:
+            return True
+        accepts = partial(_accepts_traffic, verdict.path, system, promises, allowance)
+        return bool(decision.search.time_limit.try_call(accepts))
+
+    confirmed = list(filter(has_accepted_traffic, confirmed))
     work += prices.LOOKAHEAD_EXPANSION * (rule.expansions - expansions)
     return _NumberedResult(decision.with_verdicts(confirmed).with_more_work(work), rule, early_runs)
+
+
+def _accepts_traffic(run: Path, system: System, promises: Collection[Property], allowance: Allowance) -> bool:
+    """Return whether the numbered traffic beside the timeouts of a run may be taken to be endless.
+
+    By giving a bound, the user says that a counter keeps growing. That stands unless the traffic is seen to end.
+    """
+    from everyway.explorer.safeguards.stalls.persistence import CounterRun, follow_traffic  # rarely needed
+
+    result = follow_traffic(run, system, largest_number(system, promises, run))
+    return result is CounterRun.LASTS if allowance.is_bound_guessed else result is not CounterRun.ENDS
 
 
 def combine_searches(

@@ -236,6 +236,23 @@ def test_the_error_of_a_finite_job_needs_a_premature_timeout(short_runs, chunks,
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("model", "outcomes"),
+    [
+        (Upload(1_000, has_deadline=True), [ew.Outcome.UNKNOWN, ew.Outcome.UNKNOWN]),
+        (FailingUpload(1_000), [ew.Outcome.UNKNOWN, ew.Outcome.UNKNOWN]),
+        (Upload(has_deadline=True, port=200), [ew.Outcome.VIOLATED, ew.Outcome.HOLDS]),
+        (Upload(has_deadline=True, port=10**9), [ew.Outcome.VIOLATED, ew.Outcome.HOLDS]),
+    ],
+    ids=["finite", "finite with an error", "endless", "endless beside a huge number"],
+)
+def test_under_a_given_bound_no_run_counts_whose_traffic_is_seen_to_end(short_runs, model, outcomes):
+    goal = ew.possible(lambda world: world["sender"].phase == "aborted", name="aborts")
+    report = ew.check(model, [*model.promises(), goal], bound="sender.sent=3")
+    assert [verdict.outcome for verdict in report.verdicts] == outcomes
+
+
+@pytest.mark.slow
 @pytest.mark.campaign
 @pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
 @pytest.mark.parametrize("has_deadline", [False, True])

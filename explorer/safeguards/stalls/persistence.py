@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import suppress
+from enum import Enum, auto
 from itertools import chain, takewhile
 
 from everyway.explorer.control import prices
@@ -40,6 +41,16 @@ MAX_WORK, INITIAL_WORK = 20.0, 0.3
 CONFIRMED_NUMBER = 100
 """Every timeout in a numbered cycle is confirmed by a run of thousands of steps, which outlasts this number."""
 LOOP_WORK = 0.5
+
+
+class CounterRun(Enum):
+    """What a long run has shown about a counter."""
+
+    LASTS = auto()
+    ENDS = auto()
+    """The run has no further step."""
+    UNKNOWN = auto()
+    """The run was too slow, reached a limit, or raised an error."""
 
 
 @reduced_gc()
@@ -75,38 +86,45 @@ def persists(verdict: Verdict, system: TransitionSystem, time_limit: TimeLimit, 
         if (is_within := own_boundary(system)) is not None:
             states = takewhile(is_within, states)
         increases = max(MIN_INCREASES, INCREASES_PER_ITEM * largest)
-        return _keeps_rising(states, system, lambda: semantics.work, increases, MIN_WORK)
+        return (
+            _follow_counter(states, system, lambda: semantics.work, increases, MIN_WORK) is CounterRun.LASTS
+        )
 
     def has_long_continuation() -> bool:
         with suppress(ModelError):
             return any(map(is_long, continuations()))
         return False
 
-    return bool(time_limit.try_call(has_long_continuation)) and traffic_persists(path, system, largest)
+    if not time_limit.try_call(has_long_continuation):
+        return False
+    return follow_traffic(path, system, largest) is CounterRun.LASTS
 
 
 @reduced_gc()
-def traffic_persists(path: Path, system: TransitionSystem, largest: float) -> bool:
-    """Return whether the numbered cycles in which the timeouts of a run fire outlast the largest number in a model.
+def follow_traffic(path: Path, system: TransitionSystem, largest: float) -> CounterRun:
+    """Follow the numbered cycles in which the timeouts of a run fire, until they outlast the largest number in a model.
 
     If such traffic ends, the late timeout waits for its end, and the model has no such run.
     """
     growing = ignored_fields(visit.action for visit in path)
     if not growing or largest <= CONFIRMED_NUMBER:
-        return True
+        return CounterRun.LASTS
     assert isinstance(system, System)
     rule = system.new_numbered_cycles(growing)
 
     def work_so_far() -> float:
         return prices.LOOKAHEAD_EXPANSION * rule.expansions
 
-    def are_all_long() -> bool:
-        with suppress(ModelError):
-            runs = chain.from_iterable(map(rule.runs_before_timeouts, worlds_before_timeouts(path)))
-            return all(_keeps_rising(run, system, work_so_far, INCREASES_PER_ITEM * largest) for run in runs)
-        return False
+    def follow_all() -> CounterRun:
+        for run in chain.from_iterable(map(rule.runs_before_timeouts, worlds_before_timeouts(path))):
+            result = _follow_counter(run, system, work_so_far, INCREASES_PER_ITEM * largest)
+            if result is not CounterRun.LASTS:
+                return result
+        return CounterRun.LASTS
 
-    return bool(try_until(math.inf, are_all_long))
+    with suppress(ModelError):
+        return try_until(math.inf, follow_all) or CounterRun.UNKNOWN
+    return CounterRun.UNKNOWN
 
 
 def _repeat_last_steps(semantics: WaitSemantics, path: Path, count: int) -> Iterator[EnabledStep]:
@@ -116,14 +134,14 @@ def _repeat_last_steps(semantics: WaitSemantics, path: Path, count: int) -> Iter
         yield from chain.from_iterable(repeat(semantics, last_round[0].state, loop))
 
 
-def _keeps_rising(
+def _follow_counter(
     states: Iterator[Hashable],
     system: TransitionSystem,
     work_so_far: Callable[[], float],
     min_increases: float,
     min_work: float = 0.0,
-) -> bool:
-    """Return whether one of the bounded parts of a system reaches some number of new maxima in a run."""
+) -> CounterRun:
+    """Follow a run until one of the bounded parts of a system has reached some number of new maxima."""
     measures = {name: measure_of(system, name) for name, _ in bound_of(system).limits}
     largest = dict.fromkeys(measures, 0.0)
     increases = dict.fromkeys(measures, 0)
@@ -136,7 +154,7 @@ def _keeps_rising(
         most = max(increases.values(), default=0)
         work = work_so_far() - work_before
         if most >= min_increases and work >= min_work:
-            return True
+            return CounterRun.LASTS
         if work > INITIAL_WORK + MAX_WORK * (most / min_increases):
-            return False
-    return False
+            return CounterRun.UNKNOWN
+    return CounterRun.ENDS

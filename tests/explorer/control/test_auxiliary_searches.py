@@ -45,7 +45,7 @@ from everyway.explorer.control import deadline, memory, time_limit
 from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.watchdog import Interruption
-from everyway.explorer.safeguards.stalls.persistence import persists, traffic_persists
+from everyway.explorer.safeguards.stalls.persistence import CounterRun, follow_traffic, persists
 from everyway.invariants.machinery.property import Property
 from everyway.language.semantics.behaviour import Behaviour
 from everyway.language.semantics.bound import Bound
@@ -213,7 +213,7 @@ def lasting_traffic():
     with patch("everyway.language.semantics.numbered_cycles.STEPS_FOR_TIMEOUT", 100):
         report = single(Retries(has_alarm=True), silent, bound=BOUND)()
     with interruptible(), CheckLimits.of(report.check.limits, report.began).applied():
-        assert not traffic_persists(report.verdicts[0].path, report.system, largest=1_000)
+        assert follow_traffic(report.verdicts[0].path, report.system, largest=1_000) is CounterRun.UNKNOWN
 
 
 def early_round():
@@ -308,7 +308,7 @@ SEARCHES = [
         grants_pass=True,
     ),
     Row("persistence.persists", lasting_stall),
-    Row("persistence._keeps_rising", lasting_traffic),
+    Row("persistence._follow_counter", lasting_traffic),
     # Audits.
     Row("audit.audit", single(Retries(2), SAFE)),
     Row("final_audit.audit_final_claims", automatic(Retries(2), SAFE)),

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import math
 import time
-from functools import partial
 from typing import Any
 
 from attrs import asdict, evolve
@@ -20,7 +19,7 @@ from everyway.automatic.novelty.search import NoveltySearch
 from everyway.automatic.novelty.strategy import Strategy
 from everyway.automatic.rounds.search import RoundSearch
 from everyway.explorer.check import Check
-from everyway.explorer.conclusion.bound_trial import may_traffic_end, unless_traffic_ends
+from everyway.explorer.conclusion.bound_trial import unless_traffic_ends
 from everyway.explorer.conclusion.early_timeouts import (
     waiting_promises,
     with_early_timeouts,
@@ -131,10 +130,12 @@ class CachedChecker:
         check = Check(system, properties, limits=limits or Limits(), symmetry=symmetry, reduce=reduces)
         tested = {(prop.name, bool(faults.crashes)) for prop in properties}
         check_limits = CheckLimits.of(check.limits, time.monotonic())
-        allowance = Allowance(max_work, on_progress=on_progress, searches_waits=searches_waits)
-        is_bound_guessed = bound_of(system) != self._given_bound  # it may hide the end of a long finite job
-        if is_bound_guessed:
-            allowance = evolve(allowance, may_traffic_end=partial(may_traffic_end, check))
+        allowance = Allowance(
+            max_work,
+            on_progress=on_progress,
+            searches_waits=searches_waits,
+            is_bound_guessed=bound_of(system) != self._given_bound,
+        )
         decision = decide(
             check,
             SharedTableEngine(
@@ -145,7 +146,7 @@ class CachedChecker:
             starts=initial_states(self._system, faults),
             is_engine_metered=True,
         )
-        if is_bound_guessed:
+        if allowance.is_bound_guessed:  # it may hide the end of a long finite job
             with check_limits.applied():
                 verdicts = [unless_traffic_ends(check, verdict) for verdict in decision.verdicts]
             decision = decision.with_verdicts(verdicts)
