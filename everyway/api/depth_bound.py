@@ -110,7 +110,14 @@ class DepthBound:
             if not self._needs_longer_run(report, verdict):
                 failed.append(verdict)
             elif doubts:  # the timeout may be due within the depth
-                failed.append(Verdict(verdict.property, Outcome.UNKNOWN, why=doubts[0]))
+                failed.append(
+                    Verdict(
+                        verdict.property,
+                        Outcome.UNKNOWN,
+                        why=doubts[0],
+                        undecided_by=UndecidedBy.HELD_TIMEOUT,
+                    )
+                )
         return failed
 
     def _holds_with_early_timeouts(self, check: Check, first: Report) -> bool:

@@ -16,6 +16,7 @@ from everyway.explorer.control.memory import limiting_setting
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.probe import bound_option, describe_growth
 from everyway.explorer.resolvers.implicit import implicit_promises
+from everyway.explorer.verdict import UndecidedBy
 from everyway.language import System
 from everyway.language.transition_system import TransitionSystem, model_of
 
@@ -99,7 +100,11 @@ class FollowUp:
             yield from self._advise_on_memory(report)
         elif report.stopped_by in _SIZE_LIMITS:
             yield f"raise {self._spell('--' + report.stopped_by.replace('_', '-'))} to see more"
-        elif report.statistics.cut and report.stopped_by != StopReason.DECIDED:
+        elif (
+            report.statistics.cut
+            and report.stopped_by != StopReason.DECIDED
+            and not _waits_for_timeout(report)
+        ):
             yield f"raise {'the depth' if self.in_python else '--max-depth'} to see more"
 
     def _advise_on_memory(self, report: Report) -> Iterator[str]:
@@ -137,6 +142,11 @@ class FollowUp:
         """Return an option as a keyword, if the advice is for Python."""
         is_keyword = self.in_python and setting.startswith("--")
         return setting.removeprefix("--").replace("-", "_") if is_keyword else setting
+
+
+def _waits_for_timeout(report: Report) -> bool:
+    """Return whether only a timeout that may be missing leaves a report undecided. It would be missing at any depth."""
+    return {verdict.undecided_by for verdict in report.verdicts} == {UndecidedBy.HELD_TIMEOUT}
 
 
 def _advise_on_frontier(frontier: Frontier) -> Iterator[str]:

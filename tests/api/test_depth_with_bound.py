@@ -57,6 +57,14 @@ def test_a_timeout_beside_numbered_traffic_counts_within_the_depth(engine):
         assert_holds(Alarm(), RUNG, bound=BOUND, up_to_depth=2, engine=engine)
 
 
+def test_a_missing_timeout_gets_no_advice_to_raise_the_depth(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.engines.tables.search.MAX_STATES_BEYOND_DEPTH", 0)
+    monkeypatch.setattr("everyway.api.depth_bound.MIN_FURTHER_WORK", 0.1)
+    with pytest.raises(CounterexampleFound, match="undecided") as failure:
+        assert_holds(Alarm(), RUNG, crashes=0, up_to_depth=2)
+    assert "raise the depth" not in str(failure.value)
+
+
 def test_a_longer_run_that_may_not_be_the_shortest_decides_nothing():
     with pytest.raises(CounterexampleFound, match="undecided: a late timeout may be due within the depth"):
         assert_holds(Alarm(may_stop=True), RUNG, bound=BOUND, up_to_depth=3)
