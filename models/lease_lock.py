@@ -17,9 +17,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum
-from typing import Any, ClassVar, NamedTuple
+from typing import Any, ClassVar
 
-from attrs import asdict, astuple, evolve, frozen
+from attrs import asdict, evolve, frozen
 
 from everyway.invariants import Property, always, broken, eventually_always, every_step, possible
 from everyway.invariants.machinery.needs import Excuse, needs
@@ -180,6 +180,8 @@ class Client(Node):
 class Storage(Node):
     """Applies writes, and remembers the highest token that it has seen."""
 
+    data_fields: ClassVar[tuple[str, ...]] = ("value", "data")
+    """If you add a field for the written data, name it here. A refused write may change any other added field."""
     seen: int = durable(0)
 
     @on(Write)
@@ -201,6 +203,13 @@ class Storage(Node):
 QUEUES = (tuple, frozenset, Mapping)
 
 
+def changed_fields(event: Event) -> set[str]:
+    """Return the names of the fields that a step of a node changes."""
+    assert event.before is not None
+    before = asdict(event.before, recurse=False)
+    return {field for field, value in before.items() if getattr(event.after, field) != value}
+
+
 def applied_writes(event: Event) -> Iterator[tuple[NodeId, int | None]]:
     """Yield the client and, if the step shows it, the token of each write that the storage records or confirms."""
     before, after, request = event.before, event.after, event.action.envelope
@@ -209,7 +218,7 @@ def applied_writes(event: Event) -> Iterator[tuple[NodeId, int | None]]:
     tokens: dict[NodeId, int] = {}
     if request and isinstance(request.message, Write):
         tokens[request.sender] = request.message.token
-    if after.seen != before.seen:
+    if after.seen != before.seen or changed_fields(event).intersection(after.data_fields):
         yield from tokens.items()
     for reply in event.action.sent:
         if isinstance(reply.message, Written):
@@ -226,48 +235,14 @@ def unanswered_write(event: Event) -> tuple[NodeId, int] | None:
     return (request.sender, request.message.token) if is_recorded and not answers else None
 
 
-class Change(NamedTuple):
-    """A field of the storage, with its values before and after a step."""
-
-    field: str
-    old: Any
-    new: Any
-
-    @property
-    def overwrites(self) -> bool:
-        """Whether a value is lost. A number that rises may be a counter, which equals a token by chance."""
-        is_rising = isinstance(self.old, int) and isinstance(self.new, int) and self.new > self.old
-        return bool(self.old) and not is_rising
-
-
-def storage_changes(event: Event) -> Iterator[Change]:
-    """Yield the fields of the storage that a step changes."""
-    if isinstance(event.before, Storage):
-        for field, old in asdict(event.before, recurse=False).items():
-            if (new := getattr(event.after, field)) != old:
-                yield Change(field, old, new)
-
-
 def only_empties_queues(event: Event) -> bool:
-    """Return whether every field that a step changes is a collection that loses entries."""
-    return all(
-        isinstance(old, QUEUES) and isinstance(new, QUEUES) and len(new) < len(old)
-        for _, old, new in storage_changes(event)
-    )
-
-
-def stored_values(event: Event, answer: type[Message]) -> Iterator[Change]:
-    """Yield the changes that copy a write's client or contents to an added field, if the step sends this answer."""
-    request = event.action.envelope
-    if not (request and isinstance(request.message, Write)):
-        return
-    if not any(isinstance(reply.message, answer) for reply in event.action.sent):
-        return
-    contents = (request.sender, request.message, *astuple(request.message, recurse=False))
-    for change in storage_changes(event):
-        parts = change.new if isinstance(change.new, tuple) and change.new else (change.new,)
-        if change.field != "seen" and all(part in contents for part in parts):
-            yield change
+    """Return whether every field of the storage that a step changes is a collection that loses entries."""
+    for field in changed_fields(event):
+        old = getattr(event.before, field)
+        new = getattr(event.after, field)
+        if not (isinstance(old, QUEUES) and isinstance(new, QUEUES) and len(new) < len(old)):
+            return False
+    return True
 
 
 @frozen
@@ -286,8 +261,6 @@ class InOrder(Observer):
     """The client and token of each write that has changed more than ``Storage.seen``."""
     unconfirmed: tuple[int, ...] = ()
     """The index of the grant of each write that was recorded in order, and is not confirmed yet."""
-    data_fields: frozenset[str] = frozenset()
-    """The added fields in which a confirmed write was stored. A refused write must not overwrite them."""
 
     def observe(self, event: Event) -> InOrder:
         order = self
@@ -296,10 +269,6 @@ class InOrder(Observer):
                 grant = (envelope.to, envelope.message.token)
                 if grant not in order.granted:
                     order = evolve(order, granted=(*order.granted, grant))
-        for change in stored_values(event, Refused):
-            if change.field in self.data_fields and change.overwrites:
-                assert event.action.envelope is not None
-                return order.landed(event.action.envelope.sender, event.message.token)
         write = unanswered_write(event)
         if write in order.granted and (place := order.granted.index(write)) >= order.newest_recorded:
             return evolve(order, unconfirmed=(*order.unconfirmed, place)).remembering(write, event)
@@ -314,11 +283,10 @@ class InOrder(Observer):
         return order
 
     def remembering(self, write: tuple[NodeId, int | None], event: Event) -> InOrder:
-        """Update ``remembered`` and ``data_fields`` if the step of a write has changed an added field."""
-        if all(change.field == "seen" for change in storage_changes(event)):
+        """Add a write to ``remembered`` if its step has changed an added field."""
+        if changed_fields(event) <= {"seen"}:
             return self
-        data_fields = self.data_fields | {change.field for change in stored_values(event, Written)}
-        return evolve(self, remembered=self.remembered | {write}, data_fields=data_fields)
+        return evolve(self, remembered=self.remembered | {write})
 
     def landed(self, client: NodeId, token: int | None) -> InOrder:
         """Return the observer after a client's write was applied. An unknown token stands for its latest grant."""
@@ -349,9 +317,9 @@ class InOrder(Observer):
 def no_stale_write(world: World) -> Any:
     """An earlier holder's write is never applied after a later holder's. Confirming a write counts as applying it.
 
-    So does a change of ``seen``, or of a field in which confirmed writes are stored. A late ``Written`` for a write
-    that was recorded in order counts only if its step stores something. If your storage applies writes in another way,
-    adapt ``applied_writes``.
+    So does a change of ``seen``, or of one of ``Storage.data_fields``. A late ``Written`` for a write that was recorded
+    in order counts only if its step stores something. If your storage applies writes in another way, adapt
+    ``applied_writes``.
     """
     history = world.observer("order")
     if history.stale is None:

@@ -65,13 +65,16 @@ PRE_CANDIDATE = {
 }
 
 
-def with_storage_field(*, written, refused, default=None):
-    """Return the edits that add a field to the storage of lease-lock, with its value after each answer."""
+def with_storage_field(field, value, default=None):
+    """Return the edits that add a field to the storage of lease-lock, and set it even for a refused write."""
     return {
-        "    seen: int =": f"    added: object = durable({default})\n    seen: int =",
-        "become(seen=": f"become(added={written}, seen=",
-        "self.send(client, Refused())": f"self.become(added={refused}).send(client, Refused())",
+        "    seen: int =": f"    {field}: object = durable({default})\n    seen: int =",
+        "become(seen=": f"become({field}={value}, seen=",
+        "self.send(client, Refused())": f"self.become({field}={value}).send(client, Refused())",
     }
+
+
+LOGS_REQUESTS = with_storage_field("log", "(*self.log, client)", ())
 
 
 def wrong(name, mistake, promise, edits, case=None):
@@ -161,14 +164,12 @@ WRONG = [
         CONFIRMS_LATER | {"seen: int = durable": "seen: int = volatile"},
         Case(clients=2, crashes=1, restarts=1),
     ),
-    *(
-        wrong(
-            "lease-lock",
-            f"stores {value} although it refuses",
-            "no stale write",
-            with_storage_field(written=value, refused=value),
-        )
-        for value in ("client", "write.token", "(client, write.token)")
+    wrong("lease-lock", "stores what it refuses", "no stale write", with_storage_field("value", "client")),
+    wrong(
+        "lease-lock",
+        "appends refused data",
+        "no stale write",
+        LOGS_REQUESTS | {'("value", "data")': '("log",)'},
     ),
     wrong(
         "lease-lock",
@@ -296,19 +297,9 @@ RIGHT = [
     right(
         "lease-lock", "expires lazily", EXPIRES_LAZILY | {"holder=client, ": "holder=client, is_over=False, "}
     ),
-    right(
-        "lease-lock",
-        "records the last refusal",
-        with_storage_field(written="self.added", refused="client"),
-        Case(),
-    ),
-    *(
-        right("lease-lock", change, with_storage_field(written=value, refused=value, default=default), Case())
-        for change, value, default in [
-            ("counts requests", "self.added + 1", 0),
-            ("logs requests", "(*self.added, client)", ()),
-        ]
-    ),
+    right("lease-lock", "records the last caller", with_storage_field("last_caller", "client")),
+    right("lease-lock", "counts requests", with_storage_field("requests", "self.requests + 1", 0)),
+    right("lease-lock", "logs requests", LOGS_REQUESTS),
     right("multi-paxos", "has flexible quorums", ONE_PROMISE | ALL_VOTES, Case(slots=1)),
     right(
         "multi-paxos",
