@@ -15,7 +15,7 @@ else can happen, which models accurate clocks, no pauses and long enough leases.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable
 from enum import Enum
 from typing import Any, ClassVar
 
@@ -31,6 +31,7 @@ from everyway.language import (
     Event,
     Kind,
     Message,
+    ModelError,
     Node,
     NodeId,
     Observer,
@@ -178,10 +179,12 @@ class Client(Node):
 
 @frozen
 class Storage(Node):
-    """Applies writes, and remembers the highest token that it has seen."""
+    """Applies writes, and remembers the highest token that it has seen.
 
-    data_fields: ClassVar[tuple[str, ...]] = ("value", "data")
-    """If you add a field for the written data, name it here. A refused write may change any other added field."""
+    If you make it queue, skip or log writes, add a field ``stored_write`` for the promise "no stale write". Set it to
+    ``(client, token)`` wherever the data is stored.
+    """
+
     seen: int = durable(0)
 
     @on(Write)
@@ -200,54 +203,27 @@ class Storage(Node):
 
 # Properties.
 
-QUEUES = (tuple, frozenset, Mapping)
 
-
-def changed_fields(event: Event) -> set[str]:
-    """Return the names of the fields that a step of a node changes."""
+def changed_added_fields(event: Event) -> frozenset[str]:
+    """Return the fields that an edit has added to the storage, and that a step of it changes."""
     assert event.before is not None
     before = asdict(event.before, recurse=False)
-    return {field for field, value in before.items() if getattr(event.after, field) != value}
+    changed = frozenset(field for field, value in before.items() if getattr(event.after, field) != value)
+    return changed - {"seen"}
 
 
-def applied_writes(event: Event) -> Iterator[tuple[NodeId, int | None]]:
-    """Yield the client and, if the step shows it, the token of each write that the storage records or confirms."""
-    before, after, request = event.before, event.after, event.action.envelope
-    if not (isinstance(before, Storage) and isinstance(after, Storage)):
-        return
-    tokens: dict[NodeId, int] = {}
-    if request and isinstance(request.message, Write):
-        tokens[request.sender] = request.message.token
-    if after.seen != before.seen or changed_fields(event).intersection(after.data_fields):
-        yield from tokens.items()
-    for reply in event.action.sent:
-        if isinstance(reply.message, Written):
-            yield reply.to, tokens.get(reply.to)
-
-
-def unanswered_write(event: Event) -> tuple[NodeId, int] | None:
-    """Return the client and token of a write that the storage records in a step, without answering any client."""
-    after, request = event.after, event.action.envelope
-    if not (isinstance(after, Storage) and request and isinstance(request.message, Write)):
-        return None
-    is_recorded = after != event.before and after.seen == request.message.token
-    answers = any(isinstance(reply.message, (Written, Refused)) for reply in event.action.sent)
-    return (request.sender, request.message.token) if is_recorded and not answers else None
-
-
-def only_empties_queues(event: Event) -> bool:
-    """Return whether every field of the storage that a step changes is a collection that loses entries."""
-    for field in changed_fields(event):
-        old = getattr(event.before, field)
-        new = getattr(event.after, field)
-        if not (isinstance(old, QUEUES) and isinstance(new, QUEUES) and len(new) < len(old)):
-            return False
-    return True
+def recipients(event: Event, kind: type[Message]) -> set[NodeId]:
+    """Return the nodes to which a step sends a kind of message."""
+    return {envelope.to for envelope in event.action.sent if isinstance(envelope.message, kind)}
 
 
 @frozen
 class InOrder(Observer):
-    """Records the order of grants, and detects a write that is applied out of that order."""
+    """Records the order of grants, and detects a write that is applied out of that order.
+
+    The *place* of a write is the index of its grant. An added field of the storage may be data or mere bookkeeping.
+    Where the verdict depends on which it is, the observer records a ``doubt``, unless the storage has ``stored_write``.
+    """
 
     granted: tuple[tuple[NodeId, int], ...] = ()
     """The client and token of each grant."""
@@ -257,10 +233,12 @@ class InOrder(Observer):
     """The client whose write was applied after that of a later holder."""
 
     # The following fields change only in an edited model.
-    remembered: frozenset[tuple[NodeId, int | None]] = frozenset()
-    """The client and token of each write that has changed more than ``Storage.seen``."""
-    unconfirmed: tuple[int, ...] = ()
-    """The index of the grant of each write that was recorded in order, and is not confirmed yet."""
+    possible_data: frozenset[str] = frozenset()
+    """The added fields that accepted writes have changed."""
+    recorded: frozenset[int] = frozenset()
+    """The places of those writes. Each has been applied, or is queued."""
+    doubt: str | None = None
+    """What the storage did, if that may or may not be a stale write."""
 
     def observe(self, event: Event) -> InOrder:
         order = self
@@ -269,62 +247,114 @@ class InOrder(Observer):
                 grant = (envelope.to, envelope.message.token)
                 if grant not in order.granted:
                     order = evolve(order, granted=(*order.granted, grant))
-        write = unanswered_write(event)
-        if write in order.granted and (place := order.granted.index(write)) >= order.newest_recorded:
-            return evolve(order, unconfirmed=(*order.unconfirmed, place)).remembering(write, event)
-        for client, token in applied_writes(event):
-            awaited = [place for place in order.unconfirmed if order.granted[place][0] == client]
-            if awaited and token is None:
-                order = order.confirmed(awaited[0], event)
-                continue
-            if (client, token) in self.remembered and event.after == event.before:
-                continue  # applying this write changes the storage, so this step only confirms it again
-            order = order.landed(client, token).remembering((client, token), event)
+        if not isinstance(event.before, Storage) or event.kind is Kind.CRASH:
+            return order
+        if hasattr(event.before, "stored_write"):
+            return order.follow_stored_write(event)
+        request = event.action.envelope
+        if request and isinstance(request.message, Write):
+            return order.follow_request(event, request.sender, request.message.token)
+        return order.follow_other_step(event)
+
+    def follow_stored_write(self, event: Event) -> InOrder:
+        """Observe a storage that says which write it holds."""
+        old = getattr(event.before, "stored_write", None)
+        new = getattr(event.after, "stored_write", None)
+        order = self
+        if new not in (old, None):
+            if not (isinstance(new, tuple) and len(new) == 2 and self.places_of(new[0])):
+                return evolve(self, doubt="set stored_write to something other than (client, token)")
+            order = self.landed(*new)
+        # Without this test, a field that is never set would hide every stale write.
+        confirmed = [self.first_place_of(client) for client in recipients(event, Written)]
+        if any(place > order.newest for place in confirmed):
+            return evolve(order, doubt="confirmed a write before it appeared in stored_write")
         return order
 
-    def remembering(self, write: tuple[NodeId, int | None], event: Event) -> InOrder:
-        """Add a write to ``remembered`` if its step has changed an added field."""
-        if changed_fields(event) <= {"seen"}:
+    def follow_request(self, event: Event, client: NodeId, token: int) -> InOrder:
+        """Observe a step in which the storage receives a write."""
+        confirmed = recipients(event, Written)
+        if confirmed - {client}:
+            return evolve(self, doubt="received one write and confirmed another")
+        place = self.place_of(client, token)
+        changed = changed_added_fields(event)
+        changes_token = getattr(event.after, "seen", None) != getattr(event.before, "seen", None)
+        is_accepted = bool(confirmed) or changes_token
+
+        if place < max((self.newest, *self.recorded)):
+            if is_accepted and place < self.newest and changed >= self.possible_data:
+                return self.landed(client, token)  # whichever field is the data, it has changed
+            if overwritten := ", ".join(sorted(changed & self.possible_data)):
+                return evolve(self, doubt=f"changed {overwritten} for a write that arrived too late")
+            # Recording this write changed a field, so a step that changes none only repeats the reply.
+            if is_accepted and place not in self.recorded:
+                return evolve(self, doubt="accepted a write that arrived too late, but may have skipped it")
             return self
-        return evolve(self, remembered=self.remembered | {write})
 
-    def landed(self, client: NodeId, token: int | None) -> InOrder:
-        """Return the observer after a client's write was applied. An unknown token stands for its latest grant."""
+        is_refused = client in recipients(event, Refused)
+        if is_refused and not is_accepted:
+            return self
+        if changes_token and client in recipients(event, Message) and not (confirmed or is_refused):
+            return evolve(self, doubt="answered a write with neither Written nor Refused")
+        order = self.recording(place, changed)
+        may_be_queued = bool(changed) and not confirmed
+        return order.landed(client, token) if is_accepted and not may_be_queued else order
+
+    def follow_other_step(self, event: Event) -> InOrder:
+        """Observe any other step of the storage. It may apply or confirm a write that arrived earlier."""
+        changed = changed_added_fields(event)
+        confirmed = [self.first_place_of(client) for client in recipients(event, Written)]
+        if len(confirmed) == 1 and confirmed[0] >= self.newest:
+            return evolve(self, newest=confirmed[0]).recording(confirmed[0], changed)
+        if confirmed:
+            return evolve(self, doubt="confirmed queued writes together or out of order")
+        if changed and self.recorded:
+            return evolve(self, doubt=f"changed {', '.join(sorted(changed))} in a step that names no write")
+        return self
+
+    def landed(self, client: NodeId, token: int) -> InOrder:
+        """Return the observer after a client's write was applied."""
+        place = self.place_of(client, token)
+        return evolve(self, stale=client) if place < self.newest else evolve(self, newest=place)
+
+    def recording(self, place: int, changed: frozenset[str]) -> InOrder:
+        """Return the observer after an accepted write has changed some added fields."""
+        if not changed:
+            return self
+        return evolve(self, possible_data=self.possible_data | changed, recorded=self.recorded | {place})
+
+    def places_of(self, client: NodeId) -> list[int]:
+        """Return the indices of a client's grants."""
+        return [index for index, (holder, _) in enumerate(self.granted) if holder == client]
+
+    def first_place_of(self, client: NodeId) -> int:
+        """Return the place of a client's first recorded write, or else of its first grant. ``Written`` has no token."""
+        places = self.places_of(client)
+        return min(self.recorded.intersection(places) or places, default=-1)
+
+    def place_of(self, client: NodeId, token: int) -> int:
+        """Return the place of a write. A token that was never granted stands for the client's latest grant."""
         if (client, token) in self.granted:
-            place = self.granted.index((client, token))
-        else:
-            place = max(
-                (index for index, (holder, _) in enumerate(self.granted) if holder == client), default=-1
-            )
-        return evolve(self, stale=client) if place < self.newest_recorded else evolve(self, newest=place)
-
-    def confirmed(self, place: int, event: Event) -> InOrder:
-        """Return the observer after a late confirmation. Its order matters only if that step stores something."""
-        if place < self.newest and not only_empties_queues(event):
-            client, _ = self.granted[place]
-            return evolve(self, stale=client)
-        index = self.unconfirmed.index(place)
-        others = self.unconfirmed[:index] + self.unconfirmed[index + 1 :]
-        return evolve(self, newest=max(self.newest, place), unconfirmed=others)
-
-    @property
-    def newest_recorded(self) -> int:
-        """The index of the latest grant whose write was applied, or awaits its confirmation."""
-        return max((self.newest, *self.unconfirmed))
+            return self.granted.index((client, token))
+        return max(self.places_of(client), default=-1)
 
 
 @always
 def no_stale_write(world: World) -> Any:
-    """An earlier holder's write is never applied after a later holder's. Confirming a write counts as applying it.
+    """An earlier holder's write is never applied after a later holder's.
 
-    So does a change of ``seen``, or of one of ``Storage.data_fields``. A late ``Written`` for a write that was recorded
-    in order counts only if its step stores something. If your storage applies writes in another way, adapt
-    ``applied_writes``.
+    A write is applied when it appears in the storage's ``stored_write``. Without that field, a confirmation counts.
     """
     history = world.observer("order")
+    if history.stale is None and history.doubt:
+        raise ModelError(
+            f"cannot tell whether a stale write is applied: the storage {history.doubt}.\n"
+            "Give the storage a field stored_write, initially None. Set it to (client, token) in every step that "
+            "stores a write's data, before or together with sending Written."
+        )
     if history.stale is None:
         return True
-    newer, _ = history.granted[history.newest_recorded]
+    newer, _ = history.granted[history.newest]
     return broken(
         f"{history.stale}'s write was applied after that of {newer}, which held the lock later", history.stale
     )
@@ -332,9 +362,9 @@ def no_stale_write(world: World) -> Any:
 
 @frozen
 class LeaseExpiry(Observer):
-    """Detects an edited service that marks a lease as expired, and removes its holder only at the next request."""
+    """Records whether the current lease can have expired, for an edited service that keeps an expired holder."""
 
-    is_marked: bool = False
+    is_possible: bool = False
     """Whether a timeout, choice or suspicion has changed the service during the current lease."""
 
     def observe(self, event: Event) -> LeaseExpiry:
@@ -344,15 +374,15 @@ class LeaseExpiry(Observer):
         if now.holder != was.holder or now.token != was.token:
             return LeaseExpiry()
         if now != was and event.kind in (Kind.TIMEOUT, Kind.CHOICE, Kind.SUSPICION):
-            return LeaseExpiry(is_marked=True)
+            return LeaseExpiry(is_possible=True)
         return self
 
 
 @every_step
 def only_the_holder_releases(before: World, action: Action, after: World) -> Any:
-    """A lease ends only by expiring or by its holder's release.
+    """A lease ends only by its holder's release, or by expiring in a timeout of the service.
 
-    Model expiry as a timeout of the service, which frees the lock or only marks the lease as expired.
+    That timeout may keep the holder, if it makes the service's ``has_expired`` true.
     """
     (was,), (now,), envelope = before.nodes(LockService), after.nodes(LockService), action.envelope
     grantees = [one.to for one in action.sent if isinstance(one.message, Granted)]
@@ -361,8 +391,15 @@ def only_the_holder_releases(before: World, action: Action, after: World) -> Any
         return broken(f"{now.id} granted the lock to {grantees[0]}, and still regards it as {state}", now)
     if envelope is None or action.crashed or was.holder in (None, now.holder, envelope.sender):
         return True
-    if "expiry" in before.roster.observers and before.observer("expiry").is_marked:
-        return True
+    if "expiry" in before.roster.observers and before.observer("expiry").is_possible:
+        has_expired = getattr(was, "has_expired", None)
+        if not isinstance(has_expired, bool):
+            raise ModelError(
+                "cannot tell whether a lease had expired when another node's message ended it.\n"
+                "Give the lock service a Boolean field or property has_expired, which says so for the current lease."
+            )
+        if has_expired:
+            return True
     return broken(f"{envelope.sender} released the lock of {was.holder}", [envelope.sender, str(was.holder)])
 
 

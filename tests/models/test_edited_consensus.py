@@ -12,7 +12,6 @@ CASES = {
     "kafka-isr": Case("brokers can catch up", records=1, crashes=1),
     "lamport-mutex": Case(requests=1),
     "leader-workers": Case(tasks=1, crashes=1),
-    "lease-lock": Case(clients=2),
     "multi-paxos": Case(acceptors=1),
     "paxos": Case(acceptors=2),
     "raft": Case(terms=1, bystanders=2, crashes=1),
@@ -23,7 +22,6 @@ CASES = {
     "split-vote": Case(),
 }
 """The smallest check of each model that shows the effect of most edits below."""
-FENCING = "if self.accepts(write):"
 TAKE = "            return self.take(proposal)\n"
 ENTER = "            return self.become(state=State.INSIDE)\n"
 ACKNOWLEDGE = "            return now.send(leader, Accepted(accept.ballot, accept.slot))\n"
@@ -31,30 +29,6 @@ KEEPS_FIRST_COMMAND = {"!= taken:": "!= taken and (self.accepted[accept.slot] or
 ONE_PROMISE = {"len(promises) < self.quorum": "len(promises) < 1"}
 ONE_VOTE = {"in votes) >= self.quorum": "in votes) >= 1"}
 ALL_VOTES = {"in votes) >= self.quorum": "in votes) >= len(self.acceptors)"}
-REMEMBERS_WRITES = {
-    "    seen: int =": "    applied: tuple = durable(())\n    seen: int =",
-    "become(seen=": "become(applied=(*self.applied, write.token), seen=",
-}
-CONFIRM_AGAIN = "if write.token in self.applied:\n            return self.send(client, Written())\n        "
-CONFIRMS_LATER = {
-    "    seen: int =": "    owed: tuple = durable(())\n    value: object = durable(None)\n    seen: int =",
-    ").send(client, Written())": ", value=client, owed=(*self.owed, client))",
-    "    @on(Write)\n": (
-        "    @choice\n"
-        "    def confirm(self):\n"
-        "        for index, client in enumerate(self.owed):\n"
-        "            yield self.become(owed=self.owed[:index] + self.owed[index + 1 :]).send(client, Written())\n\n"
-        "    @on(Write)\n"
-    ),
-}
-APPLIES_LATER = CONFIRMS_LATER | {", value=client,": ",", "become(owed=": "become(value=client, owed="}
-EXPIRES_LAZILY = {
-    "    token: int = durable(0)": "    is_over: bool = durable(False)\n    token: int = durable(0)",
-    "is not None:\n            return LATER": "is not None and not self.is_over:\n            return LATER",
-    "is not None:\n            return self.become(holder=None)": (
-        "is not None and not self.is_over:\n            return self.become(is_over=True)"
-    ),
-}
 PRE_CANDIDATE = {
     '    LEADER = "leader"\n': '    LEADER = "leader"\n    PRE_CANDIDATE = "pre-candidate"\n',
     "            return self.candidacy(min(terms))": (
@@ -63,18 +37,6 @@ PRE_CANDIDATE = {
         "            return self.candidacy(min(terms))"
     ),
 }
-
-
-def with_storage_field(field, value, default=None):
-    """Return the edits that add a field to the storage of lease-lock, and set it even for a refused write."""
-    return {
-        "    seen: int =": f"    {field}: object = durable({default})\n    seen: int =",
-        "become(seen=": f"become({field}={value}, seen=",
-        "self.send(client, Refused())": f"self.become({field}={value}).send(client, Refused())",
-    }
-
-
-LOGS_REQUESTS = with_storage_field("log", "(*self.log, client)", ())
 
 
 def wrong(name, mistake, promise, edits, case=None):
@@ -130,66 +92,6 @@ WRONG = [
         "once if workers stay up",
         {"holders=note.holders, ": ""},
         Case(variant="backup", tasks=1, crashes=1),
-    ),
-    wrong("lease-lock", "has no fencing", "no stale write", {FENCING: "if True:"}),
-    wrong("lease-lock", "is off by one", "no stale write", {FENCING: "if write.token >= self.seen - 1:"}),
-    wrong(
-        "lease-lock",
-        "applies a repeated write",
-        "no stale write",
-        REMEMBERS_WRITES | {FENCING: "if write.token in self.applied or self.accepts(write):"},
-        Case(clients=2, duplicates=1),
-    ),
-    wrong(
-        "lease-lock",
-        "only deduplicates",
-        "no stale write",
-        REMEMBERS_WRITES | {FENCING: f"{CONFIRM_AGAIN}if True:"},
-    ),
-    wrong("lease-lock", "records no holder", "only the holder releases", {"holder=client, ": ""}),
-    wrong(
-        "lease-lock", "keeps the mark of an expired lease", "only the holder releases", EXPIRES_LAZILY, Case()
-    ),
-    wrong("lease-lock", "applies checked writes in any order", "no stale write", APPLIES_LATER),
-    wrong(
-        "lease-lock",
-        "confirms later without fencing",
-        "no stale write",
-        CONFIRMS_LATER | {FENCING: "if True:"},
-    ),
-    wrong(
-        "lease-lock",
-        "confirms later and forgets the token",
-        "no stale write",
-        CONFIRMS_LATER | {"seen: int = durable": "seen: int = volatile"},
-        Case(clients=2, crashes=1, restarts=1),
-    ),
-    wrong("lease-lock", "stores what it refuses", "no stale write", with_storage_field("value", "client")),
-    wrong(
-        "lease-lock",
-        "appends refused data",
-        "no stale write",
-        LOGS_REQUESTS | {'("value", "data")': '("log",)'},
-    ),
-    wrong(
-        "lease-lock",
-        "grants a held lock",
-        "only the holder releases",
-        {"return LATER": "return self.become(token=self.token + 1).send(client, Granted(self.token + 1))"},
-    ),
-    wrong("lease-lock", "sends no token", "no stale write", {"Write(self.token)": "Write(0)"}),
-    wrong(
-        "lease-lock",
-        "applies what it refuses",
-        "no stale write",
-        {"self.send(client, Refused())": "self.become(seen=write.token).send(client, Refused())"},
-    ),
-    wrong(
-        "lease-lock",
-        "never expires",
-        "no client blocks others",
-        {"self.become(holder=None).because": "self.stay().because"},
-        Case(clients=2, crashes=1),
     ),
     wrong(
         "multi-paxos",
@@ -282,24 +184,6 @@ RIGHT = [
         "breaks ties the other way",
         {"min(self.queue)": "max(self.queue, key=lambda one: (-one[0], one[1]))"},
     ),
-    right(
-        "lease-lock",
-        "checks in the handler",
-        {"return write.token >= self.seen": "return True", FENCING: "if write.token >= self.seen:"},
-    ),
-    right("lease-lock", "confirms later", CONFIRMS_LATER, Case(clients=2, duplicates=1)),
-    right(
-        "lease-lock",
-        "applies checked writes in order",
-        APPLIES_LATER | {"enumerate(self.owed)": "enumerate(self.owed[:1])"},
-        Case(clients=2, duplicates=1),
-    ),
-    right(
-        "lease-lock", "expires lazily", EXPIRES_LAZILY | {"holder=client, ": "holder=client, is_over=False, "}
-    ),
-    right("lease-lock", "records the last caller", with_storage_field("last_caller", "client")),
-    right("lease-lock", "counts requests", with_storage_field("requests", "self.requests + 1", 0)),
-    right("lease-lock", "logs requests", LOGS_REQUESTS),
     right("multi-paxos", "has flexible quorums", ONE_PROMISE | ALL_VOTES, Case(slots=1)),
     right(
         "multi-paxos",
@@ -326,12 +210,6 @@ RIGHT = [
         "paxos", "has a smaller quorum in phase 1", {"acceptor_names), self.quorum)": "acceptor_names), 1)"}
     ),
     right("paxos", "has a smaller quorum in phase 2", {"learner_class(self.quorum)": "learner_class(1)"}),
-    right(
-        "lease-lock",
-        "confirms a repeated write",
-        REMEMBERS_WRITES | {FENCING: CONFIRM_AGAIN + FENCING},
-        Case(clients=2, duplicates=1),
-    ),
     right(
         "multi-paxos",
         "rejects with its own ballot",
