@@ -146,9 +146,10 @@ def _search_and_confirm(
     confirmed, early_runs = decision.search.time_limit.try_call(confirm) or NumberedVerdicts([], {})
 
     def has_accepted_traffic(verdict: Verdict) -> bool:
-        if verdict.path is None or allowance.is_bound_guessed:
+        shown = verdict.unconfirmed.verdict if verdict.has_stalled and verdict.unconfirmed else verdict
+        if shown.path is None or allowance.is_bound_guessed:
             return True
-        accepts = partial(_accepts_traffic, verdict.path, system, promises, allowance)
+        accepts = partial(_accepts_traffic, shown.path, system, promises, allowance)
         return bool(decision.search.time_limit.try_call(accepts))
 
     confirmed = list(filter(has_accepted_traffic, confirmed))

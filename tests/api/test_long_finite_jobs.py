@@ -252,6 +252,26 @@ def test_under_a_given_bound_no_run_counts_whose_traffic_is_seen_to_end(short_ru
     assert [verdict.outcome for verdict in report.verdicts] == outcomes
 
 
+class Spinning(Sender):
+    @ew.choice
+    def spin(self):
+        if self.phase == "aborted":
+            return self.become(sent=self.sent + 1)
+
+
+class SpinningUpload(Upload):
+    def nodes(self):
+        return {"sender": Spinning(self.chunks, has_deadline=True)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("chunks", "has_stalled"), [(1_000, False), (math.inf, True)])
+def test_under_a_given_bound_no_stall_counts_whose_traffic_is_seen_to_end(short_runs, chunks, has_stalled):
+    recovers = ew.eventually_always(lambda world: world["sender"].phase != "aborted", name="recovers")
+    (verdict,) = ew.check(SpinningUpload(chunks), recovers, bound="sender.sent=3").verdicts
+    assert (verdict.outcome, verdict.has_stalled) == (ew.Outcome.UNKNOWN, has_stalled)
+
+
 @pytest.mark.slow
 @pytest.mark.campaign
 @pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
