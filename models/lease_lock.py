@@ -28,6 +28,7 @@ from everyway.language import (
     LATER,
     REMOVED,
     Action,
+    Envelope,
     Event,
     Kind,
     Message,
@@ -203,6 +204,8 @@ class Storage(Node):
 
 # Properties.
 
+EARLY_CONFIRMATION = "confirmed a write before it appeared in stored_write"
+
 
 def changed_added_fields(event: Event) -> frozenset[str]:
     """Return the fields that an edit has added to the storage, and that a step of it changes."""
@@ -267,8 +270,9 @@ class InOrder(Observer):
             order = self.landed(*new)
         # Without this test, a field that is never set would hide every stale write.
         confirmed = [self.first_place_of(client) for client in recipients(event, Written)]
-        if any(place > order.newest for place in confirmed):
-            return evolve(order, doubt="confirmed a write before it appeared in stored_write")
+        is_early = any(place > order.newest for place in confirmed)
+        if is_early and not getattr(event.after, "confirms_early", False):
+            return evolve(order, doubt=EARLY_CONFIRMATION)
         return order
 
     def follow_request(self, event: Event, client: NodeId, token: int) -> InOrder:
@@ -284,8 +288,8 @@ class InOrder(Observer):
         if place < max((self.newest, *self.recorded)):
             if is_accepted and place < self.newest and changed >= self.possible_data:
                 return self.landed(client, token)  # whichever field is the data, it has changed
-            if overwritten := ", ".join(sorted(changed & self.possible_data)):
-                return evolve(self, doubt=f"changed {overwritten} for a write that arrived too late")
+            if overwritten := changed & self.possible_data:
+                return evolve(self, doubt=f"changed {min(overwritten)!r} for a write that arrived too late")
             # Recording this write changed a field, so a step that changes none only repeats the reply.
             if is_accepted and place not in self.recorded:
                 return evolve(self, doubt="accepted a write that arrived too late, but may have skipped it")
@@ -309,7 +313,7 @@ class InOrder(Observer):
         if confirmed:
             return evolve(self, doubt="confirmed queued writes together or out of order")
         if changed and self.recorded:
-            return evolve(self, doubt=f"changed {', '.join(sorted(changed))} in a step that names no write")
+            return evolve(self, doubt=f"changed {min(changed)!r} in a step that names no write")
         return self
 
     def landed(self, client: NodeId, token: int) -> InOrder:
@@ -339,6 +343,18 @@ class InOrder(Observer):
         return max(self.places_of(client), default=-1)
 
 
+def refuse_doubt(doubt: str | None) -> None:
+    """Raise an error with the remedy, if ``InOrder`` has a doubt."""
+    if doubt is None:
+        return
+    remedy = (
+        "Add a field stored_write, initially None, and set it to (client, token) wherever the data is stored."
+    )
+    if doubt == EARLY_CONFIRMATION:
+        remedy = "Set it wherever the data is stored. If that is a later step, give the storage confirms_early = True."
+    raise ModelError(f"cannot tell whether a stale write is applied: the storage {doubt}.\n{remedy}")
+
+
 @always
 def no_stale_write(world: World) -> Any:
     """An earlier holder's write is never applied after a later holder's.
@@ -346,14 +362,13 @@ def no_stale_write(world: World) -> Any:
     A write is applied when it appears in the storage's ``stored_write``. Without that field, a confirmation counts.
     """
     history = world.observer("order")
-    if history.stale is None and history.doubt:
-        raise ModelError(
-            f"cannot tell whether a stale write is applied: the storage {history.doubt}.\n"
-            "Give the storage a field stored_write, initially None. Set it to (client, token) in every step that "
-            "stores a write's data, before or together with sending Written."
-        )
     if history.stale is None:
+        refuse_doubt(history.doubt)
         return True
+    if not history.places_of(history.stale):
+        return broken(
+            f"{history.stale} overwrote a holder's write without having had the lock", history.stale
+        )
     newer, _ = history.granted[history.newest]
     return broken(
         f"{history.stale}'s write was applied after that of {newer}, which held the lock later", history.stale
@@ -378,29 +393,53 @@ class LeaseExpiry(Observer):
         return self
 
 
+def lease_has_expired(service: LockService, world: World) -> bool:
+    """Return whether the service still has a holder whose lease has expired."""
+    is_possible = "expiry" in world.roster.observers and world.observer("expiry").is_possible
+    has_expired = is_possible and getattr(service, "has_expired", None)
+    if not isinstance(has_expired, bool):
+        raise ModelError(
+            "cannot tell whether a lease had expired when a message ended it.\n"
+            "Give the lock service a Boolean field or property has_expired, which says so for the current lease."
+        )
+    return has_expired
+
+
+def is_release_by_holder(envelope: Envelope, service: LockService, world: World) -> bool:
+    """Return whether a message is from the holder, and is no old release that arrives while it uses a newer lease."""
+    if envelope.sender != service.holder:
+        return False
+    holder = world[envelope.sender]
+    is_old = (
+        isinstance(envelope.message, Release) and getattr(envelope.message, "token", None) != service.token
+    )
+    interrupts_holder = (
+        is_old and isinstance(holder, Client) and holder.holds_lock and holder.token == service.token
+    )
+    return not interrupts_holder
+
+
 @every_step
 def only_the_holder_releases(before: World, action: Action, after: World) -> Any:
-    """A lease ends only by its holder's release, or by expiring in a timeout of the service.
+    """No message ends an unexpired lease, except its holder's release of that lease.
 
-    That timeout may keep the holder, if it makes the service's ``has_expired`` true.
+    The service itself may end a lease at any time, as a timeout does. That step frees the lock, or makes the service's
+    ``has_expired`` true.
     """
     (was,), (now,), envelope = before.nodes(LockService), after.nodes(LockService), action.envelope
     grantees = [one.to for one in action.sent if isinstance(one.message, Granted)]
-    if grantees and now.token != was.token and now.holder not in grantees and not action.crashed:
+    if grantees and not action.crashed and now.token != was.token and now.holder not in grantees:
         state = "free" if now.holder is None else f"held by {now.holder}"
         return broken(f"{now.id} granted the lock to {grantees[0]}, and still regards it as {state}", now)
-    if envelope is None or action.crashed or was.holder in (None, now.holder, envelope.sender):
+    if envelope is None or action.crashed or was.holder in (None, now.holder):
         return True
-    if "expiry" in before.roster.observers and before.observer("expiry").is_possible:
-        has_expired = getattr(was, "has_expired", None)
-        if not isinstance(has_expired, bool):
-            raise ModelError(
-                "cannot tell whether a lease had expired when another node's message ended it.\n"
-                "Give the lock service a Boolean field or property has_expired, which says so for the current lease."
-            )
-        if has_expired:
-            return True
-    return broken(f"{envelope.sender} released the lock of {was.holder}", [envelope.sender, str(was.holder)])
+    may_end_lease = is_release_by_holder(envelope, was, before) or lease_has_expired(was, before)
+    if may_end_lease:
+        return True
+    if envelope.sender == was.holder:
+        return broken(f"an old release of {was.holder} ended the lease that it holds now", envelope.sender)
+    verb = "took" if now.holder == envelope.sender else "released"
+    return broken(f"{envelope.sender} {verb} the lock of {was.holder}", [envelope.sender, str(was.holder)])
 
 
 @possible

@@ -7,6 +7,8 @@ from attrs import frozen
 from testkit.library_copies import Case, edited
 
 from everyway import ModelError, Outcome, choice, durable, every_step, on
+from everyway.counterexamples.conditions.promise_coverage import conditions_never_run
+from everyway.explorer import Check
 from everyway.models.lease_lock import LeaseLock, Refused, Storage, Write, Written
 
 STALE = "no stale write"
@@ -82,6 +84,11 @@ WRONG = {
         TWO_CLIENTS,
     ),
     "stores what it refuses": (STALE, field("stored_write", None, THE_WRITE, THE_WRITE), TWO_CLIENTS),
+    "ignores the token of a release": (
+        RELEASES,
+        {" and release.token == self.token": ""},
+        Case(clients=1, crashes="1:C1", restarts=1),
+    ),
     "records no holder": (RELEASES, {"holder=client, ": ""}, TWO_CLIENTS),
     "grants a held lock": (
         RELEASES,
@@ -116,13 +123,13 @@ RIGHT = {
     "expires lazily": expires_lazily("has_expired"),
 }
 UNCLEAR = {
-    "changed row for a write that arrived too late": field("row", None, "client", "client"),
+    "changed 'row' for a write that arrived too late": field("row", None, "client", "client"),
     "may have skipped it": field("value", accepted="42") | NO_FENCING,
     "together or out of order": CONFIRMS_LATER,
     "in a step that names no write": CONFIRMS_LATER | {":]).send(client, Written())": ":])"},
     "neither Written nor Refused": NO_FENCING | {"Written())": "Granted(write.token))"},
     "received one write and confirmed another": {"client, Written())": "['C1', 'C2'], Written())"},
-    "before it appeared in stored_write": field("stored_write") | NO_FENCING,
+    "confirms_early = True": field("stored_write") | NO_FENCING,
     "something other than": field("stored_write", accepted="client"),
     "Boolean field or property has_expired": expires_lazily("is_warned"),
 }
@@ -159,6 +166,13 @@ def test_confirmations_in_order_are_clear_unless_a_crash_hides_one():
         assert outcome_or_refusal(RESTART, copy) == "refused"
 
 
+@pytest.mark.slow
+def test_an_unedited_copy_is_not_told_that_part_of_a_promise_never_ran():
+    with edited("lease-lock", {}) as copy:
+        check = Check.of(copy, clients=2)
+        assert conditions_never_run(check.system, check.properties, 0) == ()
+
+
 # An oracle: a family of storages whose data is a known field, so that a stale write shows in a single step.
 
 PIPELINES = [
@@ -167,6 +181,7 @@ PIPELINES = [
     "check | store reply",
     "| check store reply",
     "check | store | reply",
+    "check reply | store",
     "store check reply",
     "store | check reply",
 ]
@@ -184,6 +199,7 @@ def lock_with_storage(pipeline, on_stale, is_fifo, counts_steps, is_declared):
 
         if is_declared:
             stored_write = property(lambda self: self.row)
+            confirms_early = on_stale == "skip" or pipeline.endswith("store")
 
         @on(Write)
         def write(self, write, client):
@@ -196,17 +212,19 @@ def lock_with_storage(pipeline, on_stale, is_fifo, counts_steps, is_declared):
 
         def run_stage(self, queue, stage, client, token):
             changes = {"queue": queue, "steps": self.steps + counts_steps}
+            confirmed = []
             for operation in stages[stage]:
                 if operation == "store":
                     changes["row"] = (client, token)
                 elif operation == "reply":
-                    return self.become(**changes).send(client, Written())
+                    confirmed = [client]
                 elif token >= self.seen:
                     changes["seen"] = token
                 elif on_stale != "accept":
                     return self.become(**changes).send(client, Written() if on_stale == "skip" else Refused())
-            changes["queue"] = (*queue, (stage + 1, client, token))
-            return self.become(**changes)
+            if stage + 1 < len(stages):
+                changes["queue"] = (*queue, (stage + 1, client, token))
+            return self.become(**changes).send(confirmed, Written())
 
     class Lock(LeaseLock):
         storage_class = Pipelined
@@ -248,6 +266,4 @@ def test_no_verdict_differs_from_the_oracle(pipeline, on_stale, is_fifo, counts_
     undeclared = lock_with_storage(*design, is_declared=False)
     (expected,) = case.search(undeclared, [token_of_row_never_falls])[0].values()
     assert outcome_or_refusal(case, undeclared) in (expected, "refused")
-    if on_stale == "skip" and pipeline.startswith("check |"):
-        expected = "refused"  # it confirms a write while neither that nor a later one is stored
     assert outcome_or_refusal(case, lock_with_storage(*design, is_declared=True)) == expected
