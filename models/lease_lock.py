@@ -183,7 +183,7 @@ class Storage(Node):
     """Applies writes, and remembers the highest token that it has seen.
 
     If you make it queue, skip or log writes, add a field ``stored_write`` for the promise "no stale write". Set it to
-    ``(client, token)`` wherever the data is stored.
+    ``(client, token)`` wherever the data is stored. If ``Written`` is sent before that, add ``confirms_early = True``.
     """
 
     seen: int = durable(0)
@@ -265,8 +265,13 @@ class InOrder(Observer):
         new = getattr(event.after, "stored_write", None)
         order = self
         if new not in (old, None):
-            if not (isinstance(new, tuple) and len(new) == 2 and self.places_of(new[0])):
-                return evolve(self, doubt="set stored_write to something other than (client, token)")
+            writers = [holder for holder, _ in self.granted]
+            if event.action.envelope:
+                writers.append(event.action.envelope.sender)
+            if not (isinstance(new, tuple) and len(new) == 2 and new[0] in writers):
+                return evolve(
+                    self, doubt="set stored_write to something other than a holder's (client, token)"
+                )
             order = self.landed(*new)
         # Without this test, a field that is never set would hide every stale write.
         confirmed = [self.first_place_of(client) for client in recipients(event, Written)]
@@ -290,8 +295,7 @@ class InOrder(Observer):
                 return self.landed(client, token)  # whichever field is the data, it has changed
             if overwritten := changed & self.possible_data:
                 return evolve(self, doubt=f"changed {min(overwritten)!r} for a write that arrived too late")
-            # Recording this write changed a field, so a step that changes none only repeats the reply.
-            if is_accepted and place not in self.recorded:
+            if is_accepted:
                 return evolve(self, doubt="accepted a write that arrived too late, but may have skipped it")
             return self
 
@@ -357,9 +361,8 @@ def refuse_doubt(doubt: str | None) -> None:
 
 @always
 def no_stale_write(world: World) -> Any:
-    """An earlier holder's write is never applied after a later holder's.
-
-    A write is applied when it appears in the storage's ``stored_write``. Without that field, a confirmation counts.
+    """An earlier holder's write is never applied after a later holder's. Confirming counts as applying, unless
+    the storage has stored_write.
     """
     history = world.observer("order")
     if history.stale is None:
@@ -380,7 +383,7 @@ class LeaseExpiry(Observer):
     """Records whether the current lease can have expired, for an edited service that keeps an expired holder."""
 
     is_possible: bool = False
-    """Whether a timeout, choice or suspicion has changed the service during the current lease."""
+    """Whether a timeout, choice, suspicion or the holder's release has changed the service during the current lease."""
 
     def observe(self, event: Event) -> LeaseExpiry:
         was, now = event.before, event.after
@@ -388,7 +391,11 @@ class LeaseExpiry(Observer):
             return self
         if now.holder != was.holder or now.token != was.token:
             return LeaseExpiry()
-        if now != was and event.kind in (Kind.TIMEOUT, Kind.CHOICE, Kind.SUSPICION):
+        request = event.action.envelope
+        is_released = request and isinstance(request.message, Release) and request.sender == was.holder
+        is_current = getattr(event.message, "token", was.token) == was.token
+        is_own_step = event.kind in (Kind.TIMEOUT, Kind.CHOICE, Kind.SUSPICION)
+        if now != was and (is_own_step or (is_released and is_current)):
             return LeaseExpiry(is_possible=True)
         return self
 
@@ -410,9 +417,8 @@ def is_release_by_holder(envelope: Envelope, service: LockService, world: World)
     if envelope.sender != service.holder:
         return False
     holder = world[envelope.sender]
-    is_old = (
-        isinstance(envelope.message, Release) and getattr(envelope.message, "token", None) != service.token
-    )
+    token = getattr(envelope.message, "token", service.token)
+    is_old = isinstance(envelope.message, Release) and token != service.token
     interrupts_holder = (
         is_old and isinstance(holder, Client) and holder.holds_lock and holder.token == service.token
     )

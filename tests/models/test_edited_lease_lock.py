@@ -59,6 +59,12 @@ CONFIRMS_LATER = field("owed", (), accepted="(*self.owed, client)") | {
         "    @on(Write)\n"
     ),
 }
+CONFIRMS_AGAIN = REMEMBERS_WRITES | {FENCING: CONFIRM_AGAIN + FENCING}
+STORED_WRITE = {
+    "seen: int =": "stored_write: object = durable(None)\n    seen: int =",
+    "seen=max": f"stored_write={THE_WRITE}, seen=max",
+}
+RELEASES_LAZILY = expires_lazily("has_expired") | {"become(holder=None)": "become(has_expired=True)"}
 WRONG = {
     "has no fencing": (STALE, NO_FENCING, TWO_CLIENTS),
     "has data but no fencing": (STALE, field("row", accepted="client") | NO_FENCING, TWO_CLIENTS),
@@ -89,6 +95,23 @@ WRONG = {
         {" and release.token == self.token": ""},
         Case(clients=1, crashes="1:C1", restarts=1),
     ),
+    "lets anybody release lazily": (
+        RELEASES,
+        RELEASES_LAZILY | {"self.holder == client and release.token == self.token": "True"},
+        Case(),
+    ),
+    "stores a write without a lock": (
+        STALE,
+        STORED_WRITE
+        | NO_FENCING
+        | {"self.phase is Phase.HOLDING": "self.phase in (Phase.IDLE, Phase.HOLDING)"},
+        TWO_CLIENTS,
+    ),
+    "ignores the token of a lazy release": (
+        RELEASES,
+        RELEASES_LAZILY | {" and release.token == self.token": ""},
+        Case(clients=2, crashes="1:C1", restarts=1),
+    ),
     "records no holder": (RELEASES, {"holder=client, ": ""}, TWO_CLIENTS),
     "grants a held lock": (
         RELEASES,
@@ -114,12 +137,9 @@ RIGHT = {
     },
     "has data": field("value", accepted="client"),
     "counts refusals": field("refusals", 0, refused="self.refusals + 1"),
-    "confirms a repeated write": REMEMBERS_WRITES | {FENCING: CONFIRM_AGAIN + FENCING},
-    "confirms later": CONFIRMS_LATER
-    | {
-        "    owed: ": "    stored_write: object = durable(None)\n    owed: ",
-        "seen=max": f"stored_write={THE_WRITE}, seen=max",
-    },
+    "confirms a repeated write": CONFIRMS_AGAIN | STORED_WRITE,
+    "confirms later": CONFIRMS_LATER | STORED_WRITE,
+    "releases lazily": RELEASES_LAZILY,
     "expires lazily": expires_lazily("has_expired"),
 }
 UNCLEAR = {
@@ -157,6 +177,12 @@ def test_a_right_edit_keeps_all_promises(edits):
 def test_an_edit_with_unclear_effects_is_neither_passed_nor_accused(error, edits):
     with edited("lease-lock", edits) as copy, pytest.raises(ModelError, match=error):
         TWO_CLIENTS.search(copy, [STALE, RELEASES])
+
+
+@pytest.mark.slow
+def test_a_repeated_confirmation_may_be_a_repeated_write():
+    with edited("lease-lock", CONFIRMS_AGAIN) as copy:
+        assert outcome_or_refusal(DUPLICATE, copy) == "refused"
 
 
 @pytest.mark.slow
