@@ -383,7 +383,7 @@ class LeaseExpiry(Observer):
     """Records whether the current lease can have expired, for an edited service that keeps an expired holder."""
 
     is_possible: bool = False
-    """Whether a timeout, choice, suspicion or the holder's release has changed the service during the current lease."""
+    """Whether a timeout, choice, suspicion or message of the holder has changed the service during this lease."""
 
     def observe(self, event: Event) -> LeaseExpiry:
         was, now = event.before, event.after
@@ -392,10 +392,9 @@ class LeaseExpiry(Observer):
         if now.holder != was.holder or now.token != was.token:
             return LeaseExpiry()
         request = event.action.envelope
-        is_released = request and isinstance(request.message, Release) and request.sender == was.holder
-        is_current = getattr(event.message, "token", was.token) == was.token
+        is_from_holder = request and request.sender == was.holder
         is_own_step = event.kind in (Kind.TIMEOUT, Kind.CHOICE, Kind.SUSPICION)
-        if now != was and (is_own_step or (is_released and is_current)):
+        if now != was and (is_own_step or is_from_holder):
             return LeaseExpiry(is_possible=True)
         return self
 
@@ -412,16 +411,20 @@ def lease_has_expired(service: LockService, world: World) -> bool:
     return has_expired
 
 
+def names_current_lease(message: Message, service: LockService) -> bool:
+    """Return whether a message has the current token, or is a ``Release`` from which an edit has removed the token."""
+    default = service.token if isinstance(message, Release) else None
+    return getattr(message, "token", default) == service.token
+
+
 def is_release_by_holder(envelope: Envelope, service: LockService, world: World) -> bool:
-    """Return whether a message is from the holder, and is no old release that arrives while it uses a newer lease."""
+    """Return whether a message is from the holder, and either names its lease or arrives while that is unused."""
     if envelope.sender != service.holder:
         return False
     holder = world[envelope.sender]
-    token = getattr(envelope.message, "token", service.token)
-    is_old = isinstance(envelope.message, Release) and token != service.token
-    interrupts_holder = (
-        is_old and isinstance(holder, Client) and holder.holds_lock and holder.token == service.token
-    )
+    is_in_use = isinstance(holder, Client) and holder.holds_lock and holder.token == service.token
+    is_named = names_current_lease(envelope.message, service)
+    interrupts_holder = is_in_use and not is_named
     return not interrupts_holder
 
 
@@ -430,20 +433,22 @@ def only_the_holder_releases(before: World, action: Action, after: World) -> Any
     """No message ends an unexpired lease, except its holder's release of that lease.
 
     The service itself may end a lease at any time, as a timeout does. That step frees the lock, or makes the service's
-    ``has_expired`` true.
+    ``has_expired`` true. So a wrong release is not detected if the service acts on it only in a later step.
     """
     (was,), (now,), envelope = before.nodes(LockService), after.nodes(LockService), action.envelope
     grantees = [one.to for one in action.sent if isinstance(one.message, Granted)]
     if grantees and not action.crashed and now.token != was.token and now.holder not in grantees:
         state = "free" if now.holder is None else f"held by {now.holder}"
         return broken(f"{now.id} granted the lock to {grantees[0]}, and still regards it as {state}", now)
-    if envelope is None or action.crashed or was.holder in (None, now.holder):
+    marks_expired = getattr(now, "has_expired", False) and not getattr(was, "has_expired", False)
+    ends_lease = was.holder is not None and (now.holder != was.holder or marks_expired)
+    if envelope is None or action.crashed or not ends_lease:
         return True
     may_end_lease = is_release_by_holder(envelope, was, before) or lease_has_expired(was, before)
     if may_end_lease:
         return True
     if envelope.sender == was.holder:
-        return broken(f"an old release of {was.holder} ended the lease that it holds now", envelope.sender)
+        return broken(f"a message of {was.holder} ended a lease that it had not released", envelope.sender)
     verb = "took" if now.holder == envelope.sender else "released"
     return broken(f"{envelope.sender} {verb} the lock of {was.holder}", [envelope.sender, str(was.holder)])
 

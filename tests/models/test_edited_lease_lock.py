@@ -98,7 +98,7 @@ WRONG = {
     "lets anybody release lazily": (
         RELEASES,
         RELEASES_LAZILY | {"self.holder == client and release.token == self.token": "True"},
-        Case(),
+        TWO_CLIENTS,
     ),
     "stores a write without a lock": (
         STALE,
@@ -111,6 +111,11 @@ WRONG = {
         RELEASES,
         RELEASES_LAZILY | {" and release.token == self.token": ""},
         Case(clients=2, crashes="1:C1", restarts=1),
+    ),
+    "frees the lock if its holder asks again": (
+        RELEASES,
+        {"return LATER": "return self.become(holder=None) if self.holder == client else LATER"},
+        DUPLICATE,
     ),
     "records no holder": (RELEASES, {"holder=client, ": ""}, TWO_CLIENTS),
     "grants a held lock": (
