@@ -19,10 +19,11 @@ from collections.abc import Iterable
 from enum import Enum
 from typing import Any, ClassVar
 
-from attrs import asdict, evolve, frozen
+from attrs import frozen
 
 from everyway.invariants import Property, always, broken, eventually_always, every_step, possible
 from everyway.invariants.machinery.needs import Excuse, needs
+from everyway.invariants.machinery.write_order import WriteOrder
 from everyway.invariants.mutual_exclusion import mutual_exclusion as mutual_exclusion
 from everyway.language import (
     LATER,
@@ -182,8 +183,13 @@ class Client(Node):
 class Storage(Node):
     """Applies writes, and remembers the highest token that it has seen.
 
-    If you make it queue, skip or log writes, add a field ``stored_write`` for the promise "no stale write". Set it to
-    ``(client, token)`` wherever the data is stored. If ``Written`` is sent before that, add ``confirms_early = True``.
+    If you make it queue, skip or log writes, the promise "no stale write" needs to know what its data is:
+
+    - Add a field ``stored_write``, initially None. Set it to ``(client, token)`` wherever the data is stored.
+    - List the fields that hold waiting writes, and are empty otherwise, as in ``queues = ("inbox",)``.
+    - List any other fields that are not the data, as in ``bookkeeping = ("requests",)``.
+
+    The promise ignores other kinds of nodes, and treats several storages as one.
     """
 
     seen: int = durable(0)
@@ -204,159 +210,25 @@ class Storage(Node):
 
 # Properties.
 
-EARLY_CONFIRMATION = "confirmed a write before it appeared in stored_write"
-
-
-def changed_added_fields(event: Event) -> frozenset[str]:
-    """Return the fields that an edit has added to the storage, and that a step of it changes."""
-    assert event.before is not None
-    before = asdict(event.before, recurse=False)
-    changed = frozenset(field for field, value in before.items() if getattr(event.after, field) != value)
-    return changed - {"seen"}
-
-
-def recipients(event: Event, kind: type[Message]) -> set[NodeId]:
-    """Return the nodes to which a step sends a kind of message."""
-    return {envelope.to for envelope in event.action.sent if isinstance(envelope.message, kind)}
-
 
 @frozen
-class InOrder(Observer):
-    """Records the order of grants, and detects a write that is applied out of that order.
+class InOrder(WriteOrder):
+    """Records the order of grants, and detects a write that is applied out of that order."""
 
-    The *place* of a write is the index of its grant. An added field of the storage may be data or mere bookkeeping.
-    Where the verdict depends on which it is, the observer records a ``doubt``, unless the storage has ``stored_write``.
-    """
+    client_class = Client
+    storage_class = Storage
+    grant_class = Granted
+    write_class = Write
+    confirmation_class = Written
+    refusal_class = Refused
+    number_field = "token"
+    highest_field = "seen"
 
-    granted: tuple[tuple[NodeId, int], ...] = ()
-    """The client and token of each grant."""
-    newest: int = -1
-    """The index of the latest grant whose write was applied."""
-    stale: NodeId | None = None
-    """The client whose write was applied after that of a later holder."""
+    def has_acquired(self, client: Any) -> bool:
+        return bool(client.holds_lock) or self.has_sent_write(client)
 
-    # The following fields change only in an edited model.
-    possible_data: frozenset[str] = frozenset()
-    """The added fields that accepted writes have changed."""
-    recorded: frozenset[int] = frozenset()
-    """The places of those writes. Each has been applied, or is queued."""
-    doubt: str | None = None
-    """What the storage did, if that may or may not be a stale write."""
-
-    def observe(self, event: Event) -> InOrder:
-        order = self
-        for envelope in event.action.sent:
-            if isinstance(envelope.message, Granted):
-                grant = (envelope.to, envelope.message.token)
-                if grant not in order.granted:
-                    order = evolve(order, granted=(*order.granted, grant))
-        if not isinstance(event.before, Storage) or event.kind is Kind.CRASH:
-            return order
-        if hasattr(event.before, "stored_write"):
-            return order.follow_stored_write(event)
-        request = event.action.envelope
-        if request and isinstance(request.message, Write):
-            return order.follow_request(event, request.sender, request.message.token)
-        return order.follow_other_step(event)
-
-    def follow_stored_write(self, event: Event) -> InOrder:
-        """Observe a storage that says which write it holds."""
-        old = getattr(event.before, "stored_write", None)
-        new = getattr(event.after, "stored_write", None)
-        order = self
-        if new not in (old, None):
-            writers = [holder for holder, _ in self.granted]
-            if event.action.envelope:
-                writers.append(event.action.envelope.sender)
-            if not (isinstance(new, tuple) and len(new) == 2 and new[0] in writers):
-                return evolve(
-                    self, doubt="set stored_write to something other than a holder's (client, token)"
-                )
-            order = self.landed(*new)
-        # Without this test, a field that is never set would hide every stale write.
-        confirmed = [self.first_place_of(client) for client in recipients(event, Written)]
-        is_early = any(place > order.newest for place in confirmed)
-        if is_early and not getattr(event.after, "confirms_early", False):
-            return evolve(order, doubt=EARLY_CONFIRMATION)
-        return order
-
-    def follow_request(self, event: Event, client: NodeId, token: int) -> InOrder:
-        """Observe a step in which the storage receives a write."""
-        confirmed = recipients(event, Written)
-        if confirmed - {client}:
-            return evolve(self, doubt="received one write and confirmed another")
-        place = self.place_of(client, token)
-        changed = changed_added_fields(event)
-        changes_token = getattr(event.after, "seen", None) != getattr(event.before, "seen", None)
-        is_accepted = bool(confirmed) or changes_token
-
-        if place < max((self.newest, *self.recorded)):
-            if is_accepted and place < self.newest and changed >= self.possible_data:
-                return self.landed(client, token)  # whichever field is the data, it has changed
-            if overwritten := changed & self.possible_data:
-                return evolve(self, doubt=f"changed {min(overwritten)!r} for a write that arrived too late")
-            if is_accepted:
-                return evolve(self, doubt="accepted a write that arrived too late, but may have skipped it")
-            return self
-
-        is_refused = client in recipients(event, Refused)
-        if is_refused and not is_accepted:
-            return self
-        if changes_token and client in recipients(event, Message) and not (confirmed or is_refused):
-            return evolve(self, doubt="answered a write with neither Written nor Refused")
-        order = self.recording(place, changed)
-        may_be_queued = bool(changed) and not confirmed
-        return order.landed(client, token) if is_accepted and not may_be_queued else order
-
-    def follow_other_step(self, event: Event) -> InOrder:
-        """Observe any other step of the storage. It may apply or confirm a write that arrived earlier."""
-        changed = changed_added_fields(event)
-        confirmed = [self.first_place_of(client) for client in recipients(event, Written)]
-        if len(confirmed) == 1 and confirmed[0] >= self.newest:
-            return evolve(self, newest=confirmed[0]).recording(confirmed[0], changed)
-        if confirmed:
-            return evolve(self, doubt="confirmed queued writes together or out of order")
-        if changed and self.recorded:
-            return evolve(self, doubt=f"changed {min(changed)!r} in a step that names no write")
-        return self
-
-    def landed(self, client: NodeId, token: int) -> InOrder:
-        """Return the observer after a client's write was applied."""
-        place = self.place_of(client, token)
-        return evolve(self, stale=client) if place < self.newest else evolve(self, newest=place)
-
-    def recording(self, place: int, changed: frozenset[str]) -> InOrder:
-        """Return the observer after an accepted write has changed some added fields."""
-        if not changed:
-            return self
-        return evolve(self, possible_data=self.possible_data | changed, recorded=self.recorded | {place})
-
-    def places_of(self, client: NodeId) -> list[int]:
-        """Return the indices of a client's grants."""
-        return [index for index, (holder, _) in enumerate(self.granted) if holder == client]
-
-    def first_place_of(self, client: NodeId) -> int:
-        """Return the place of a client's first recorded write, or else of its first grant. ``Written`` has no token."""
-        places = self.places_of(client)
-        return min(self.recorded.intersection(places) or places, default=-1)
-
-    def place_of(self, client: NodeId, token: int) -> int:
-        """Return the place of a write. A token that was never granted stands for the client's latest grant."""
-        if (client, token) in self.granted:
-            return self.granted.index((client, token))
-        return max(self.places_of(client), default=-1)
-
-
-def refuse_doubt(doubt: str | None) -> None:
-    """Raise an error with the remedy, if ``InOrder`` has a doubt."""
-    if doubt is None:
-        return
-    remedy = (
-        "Add a field stored_write, initially None, and set it to (client, token) wherever the data is stored."
-    )
-    if doubt == EARLY_CONFIRMATION:
-        remedy = "Set it wherever the data is stored. If that is a later step, give the storage confirms_early = True."
-    raise ModelError(f"cannot tell whether a stale write is applied: the storage {doubt}.\n{remedy}")
+    def has_sent_write(self, client: Any) -> bool:
+        return client.phase in (Phase.WRITING, Phase.WROTE)
 
 
 @always
@@ -366,15 +238,14 @@ def no_stale_write(world: World) -> Any:
     """
     history = world.observer("order")
     if history.stale is None:
-        refuse_doubt(history.doubt)
+        history.refuse_doubt(world)
         return True
     if not history.places_of(history.stale):
-        return broken(
-            f"{history.stale} overwrote a holder's write without having had the lock", history.stale
-        )
+        return broken(f"{history.stale} overwrote another's write without having had the lock", history.stale)
     newer, _ = history.granted[history.newest]
+    effect = "was refused, but changed the storage" if history.is_stale_refused else "was applied"
     return broken(
-        f"{history.stale}'s write was applied after that of {newer}, which held the lock later", history.stale
+        f"{history.stale}'s write {effect} after that of {newer}, which held the lock later", history.stale
     )
 
 
@@ -394,7 +265,9 @@ class LeaseExpiry(Observer):
         request = event.action.envelope
         is_from_holder = request and request.sender == was.holder
         is_own_step = event.kind in (Kind.TIMEOUT, Kind.CHOICE, Kind.SUSPICION)
-        if now != was and (is_own_step or is_from_holder):
+        # A has_expired that is true from the grant onward says nothing about this lease.
+        was_valid = getattr(was, "has_expired", False) is not True
+        if now != was and was_valid and (is_own_step or is_from_holder):
             return LeaseExpiry(is_possible=True)
         return self
 
@@ -456,7 +329,9 @@ def only_the_holder_releases(before: World, action: Action, after: World) -> Any
 @possible
 def everybody_writes(world: World) -> bool:
     """The writes of all clients can be applied."""
-    return all(client.phase is Phase.WROTE for client in world.nodes(Client))
+    is_stored = all(getattr(storage, "stored_write", True) for storage in world.nodes(Storage))
+    have_written = all(client.phase is Phase.WROTE for client in world.nodes(Client))
+    return is_stored and have_written
 
 
 def live_clients_have_ended(world: World) -> Any:

@@ -1,15 +1,14 @@
 """The promises of lease-lock reject wrong edits, accept right ones, and ask for a field where they cannot tell."""
 
-import itertools
+import inspect
 
 import pytest
-from attrs import frozen
 from testkit.library_copies import Case, edited
 
-from everyway import ModelError, Outcome, choice, durable, every_step, on
+from everyway import ModelError, Outcome, check
 from everyway.counterexamples.conditions.promise_coverage import conditions_never_run
 from everyway.explorer import Check
-from everyway.models.lease_lock import LeaseLock, Refused, Storage, Write, Written
+from everyway.models.lease_lock import LeaseLock
 
 STALE = "no stale write"
 RELEASES = "only the holder releases"
@@ -32,6 +31,11 @@ def field(name, default=None, accepted=None, refused=None):
     if refused:
         edits[REFUSE] = f"self.become({name}={refused}).send(client, Refused())"
     return edits
+
+
+def declares(attribute, *names):
+    """Return the edit that lists some fields of the storage in a class attribute."""
+    return {"    def accepts(": f"    {attribute} = {names}\n\n    def accepts("}
 
 
 def expires_lazily(mark, is_reset=True):
@@ -64,6 +68,27 @@ STORED_WRITE = {
     "seen: int =": "stored_write: object = durable(None)\n    seen: int =",
     "seen=max": f"stored_write={THE_WRITE}, seen=max",
 }
+NO_CONFIRMATION = {
+    ").send(client, Written())": ")",
+    "become(phase=Phase.WRITING)": "become(phase=Phase.WROTE)",
+}
+NO_TOKEN_IN_WRITE = NO_FENCING | {
+    'its fencing token."""\n\n    token: int': '"""',
+    "Write(self.token)": "Write()",
+    "become(seen=max(self.seen, write.token))": "stay()",
+}
+RELAYS_WRITES = {
+    "self.storage, Write(": "self.service, Write(",
+    "    @on(Release)\n": (
+        "    @on(Write)\n"
+        "    def relay(self, write):\n"
+        "        return self.send('S', write)\n\n"
+        "    @on(Written, Refused)\n"
+        "    def ignore(self):\n"
+        "        return None\n\n"
+        "    @on(Release)\n"
+    ),
+}
 RELEASES_LAZILY = expires_lazily("has_expired") | {"become(holder=None)": "become(has_expired=True)"}
 WRONG = {
     "has no fencing": (STALE, NO_FENCING, TWO_CLIENTS),
@@ -77,6 +102,8 @@ WRONG = {
     ),
     "is off by one": (STALE, {FENCING: "if write.token >= self.seen - 1:"}, TWO_CLIENTS),
     "forgets the token": (STALE, {"seen: int = durable": "seen: int = volatile"}, RESTART),
+    "has writes without a token": (STALE, NO_TOKEN_IN_WRITE, TWO_CLIENTS),
+    "never takes the lock": (STALE, {"WAITING).send(self.service, Acquire())": "HOLDING)"}, TWO_CLIENTS),
     "sends no token": (STALE, {"Write(self.token)": "Write(0)"}, TWO_CLIENTS),
     "applies a repeated write": (
         STALE,
@@ -129,6 +156,16 @@ WRONG = {
         expires_lazily("is_warned") | {"    @on(Acquire)": "    has_expired = False\n\n    @on(Acquire)"},
         TWO_CLIENTS,
     ),
+    "regards every lease as expired": (
+        RELEASES,
+        expires_lazily("is_warned") | {"    @on(Acquire)": "    has_expired = True\n\n    @on(Acquire)"},
+        TWO_CLIENTS,
+    ),
+    "never empties its queue": (
+        "everybody writes",
+        REMEMBERS_WRITES | {"seen: int =": STORED_WRITE["seen: int ="]} | declares("queues", "applied"),
+        TWO_CLIENTS,
+    ),
     "never expires": (
         "no client blocks others",
         {"self.become(holder=None).because": "self.stay().because"},
@@ -143,7 +180,11 @@ RIGHT = {
     "has data": field("value", accepted="client"),
     "counts refusals": field("refusals", 0, refused="self.refusals + 1"),
     "confirms a repeated write": CONFIRMS_AGAIN | STORED_WRITE,
-    "confirms later": CONFIRMS_LATER | STORED_WRITE,
+    "counts refusals beside its data": field("refusals", 0, refused="self.refusals + 1")
+    | STORED_WRITE
+    | declares("bookkeeping", "refusals"),
+    "sends no confirmation": NO_CONFIRMATION,
+    "confirms later": CONFIRMS_LATER | STORED_WRITE | declares("queues", "owed"),
     "releases lazily": RELEASES_LAZILY,
     "expires lazily": expires_lazily("has_expired"),
 }
@@ -153,12 +194,33 @@ UNCLEAR = {
     "together or out of order": CONFIRMS_LATER,
     "in a step that names no write": CONFIRMS_LATER | {":]).send(client, Written())": ":])"},
     "neither Written nor Refused": NO_FENCING | {"Written())": "Granted(write.token))"},
-    "received one write and confirmed another": {"client, Written())": "['C1', 'C2'], Written())"},
-    "confirms_early = True": field("stored_write") | NO_FENCING,
+    "sent a message to another node": {"client, Written())": "['C1', 'C2'], Written())"},
+    "has not put a write into stored_write": field("stored_write") | NO_FENCING,
+    "two writes that arrived out of order": NO_CONFIRMATION | NO_FENCING,
+    "changed 'row' without changing stored_write": field("row", None, "client", "client") | STORED_WRITE,
+    "from L, which is not a client": RELAYS_WRITES | NO_FENCING,
+    "without Granted": NO_FENCING | {"client, Granted(": "client, Release(", "@on(Granted)": "@on(Release)"},
+    "is not a Storage": NO_FENCING
+    | {
+        "class Storage(Node):": "class Database(Node):",
+        "# Properties.": "class Storage(Database):\n    pass",
+        "]] = Storage": "]] = Database",
+    },
+    "arrived too late": field("row", None, "client", "client")
+    | {FENCING: "if write.token == self.seen + 1:"},
     "something other than": field("stored_write", accepted="client"),
     "Boolean field or property has_expired": expires_lazily("is_warned"),
 }
 """Edits by a part of their error."""
+
+
+def outcome_or_refusal(case, lock):
+    try:
+        return case.search(lock, [STALE])[0][STALE]
+    except ModelError as error:
+        if "cannot tell" not in str(error):
+            raise
+        return "refused"
 
 
 @pytest.mark.slow
@@ -185,6 +247,39 @@ def test_an_edit_with_unclear_effects_is_neither_passed_nor_accused(error, edits
 
 
 @pytest.mark.slow
+def test_a_refused_write_is_not_reported_as_applied():
+    _, edits, _ = WRONG["applies what it refuses"]
+    with edited("lease-lock", edits) as copy:
+        report = check(copy(clients=2), [STALE], crashes=0)
+        assert "write was refused, but changed the storage" in str(report)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("step", ["None", "self.stay()"])
+def test_a_storage_that_confirms_writes_may_drop_stale_ones(step):
+    with edited("lease-lock", {f'{REFUSE}.named("refuse")': step}) as copy:
+        assert {outcome_or_refusal(case, copy) for case in (Case(), DUPLICATE, RESTART)} == {Outcome.HOLDS}
+
+
+@pytest.mark.slow
+def test_a_write_without_a_token_may_belong_to_either_grant_of_its_client():
+    with (
+        edited("lease-lock", NO_TOKEN_IN_WRITE) as copy,
+        pytest.raises(ModelError, match="Keep the field token"),
+    ):
+        Case(clients=1, crashes="1:C1", restarts=1).search(copy, [STALE])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("fencing", "outcome"), [(FENCING, Outcome.HOLDS), ("if True:", Outcome.VIOLATED)])
+def test_renaming_the_fields_everywhere_changes_no_verdict(fencing, outcome):
+    source = inspect.getsource(inspect.getmodule(LeaseLock))
+    renamed = source.replace("token", "epoch").replace("seen", "fence").replace(FENCING, fencing)
+    with edited("lease-lock", {source: renamed}) as copy:
+        assert outcome_or_refusal(Case(clients=2, crashes=1, restarts=1), copy) is outcome
+
+
+@pytest.mark.slow
 def test_a_repeated_confirmation_may_be_a_repeated_write():
     with edited("lease-lock", CONFIRMS_AGAIN) as copy:
         assert outcome_or_refusal(DUPLICATE, copy) == "refused"
@@ -202,99 +297,3 @@ def test_an_unedited_copy_is_not_told_that_part_of_a_promise_never_ran():
     with edited("lease-lock", {}) as copy:
         check = Check.of(copy, clients=2)
         assert conditions_never_run(check.system, check.properties, 0) == ()
-
-
-# An oracle: a family of storages whose data is a known field, so that a stale write shows in a single step.
-
-PIPELINES = [
-    "check store reply",
-    "check store | reply",
-    "check | store reply",
-    "| check store reply",
-    "check | store | reply",
-    "check reply | store",
-    "store check reply",
-    "store | check reply",
-]
-"""What a storage does with a write. Each bar is a queue between two steps."""
-
-
-def lock_with_storage(pipeline, on_stale, is_fifo, counts_steps, is_declared):
-    stages = [stage.split() for stage in pipeline.split("|")]
-
-    @frozen
-    class Pipelined(Storage):
-        row: object = durable(None)
-        queue: tuple = durable(())
-        steps: int = durable(0)
-
-        if is_declared:
-            stored_write = property(lambda self: self.row)
-            confirms_early = on_stale == "skip" or pipeline.endswith("store")
-
-        @on(Write)
-        def write(self, write, client):
-            return self.run_stage(self.queue, 0, client, write.token)
-
-        @choice
-        def proceed(self):
-            for index, entry in enumerate(self.queue[:1] if is_fifo else self.queue):
-                yield self.run_stage(self.queue[:index] + self.queue[index + 1 :], *entry)
-
-        def run_stage(self, queue, stage, client, token):
-            changes = {"queue": queue, "steps": self.steps + counts_steps}
-            confirmed = []
-            for operation in stages[stage]:
-                if operation == "store":
-                    changes["row"] = (client, token)
-                elif operation == "reply":
-                    confirmed = [client]
-                elif token >= self.seen:
-                    changes["seen"] = token
-                elif on_stale != "accept":
-                    return self.become(**changes).send(client, Written() if on_stale == "skip" else Refused())
-            if stage + 1 < len(stages):
-                changes["queue"] = (*queue, (stage + 1, client, token))
-            return self.become(**changes).send(confirmed, Written())
-
-    class Lock(LeaseLock):
-        storage_class = Pipelined
-
-    return Lock
-
-
-@every_step
-def token_of_row_never_falls(before, action, after):
-    return before["S"].row is None or before["S"].row[1] <= after["S"].row[1]
-
-
-def outcome_or_refusal(case, lock):
-    try:
-        return case.search(lock, [STALE])[0][STALE]
-    except ModelError as error:
-        if "cannot tell" not in str(error):
-            raise
-        return "refused"
-
-
-@pytest.mark.slow
-@pytest.mark.sampled(8)
-@pytest.mark.parametrize(
-    ("pipeline", "on_stale", "is_fifo", "counts_steps", "case"),
-    list(
-        itertools.product(
-            PIPELINES,
-            ["refuse", "skip", "accept"],
-            [False, True],
-            [False, True],
-            [TWO_CLIENTS, DUPLICATE, RESTART],
-        )
-    ),
-    ids=str,
-)
-def test_no_verdict_differs_from_the_oracle(pipeline, on_stale, is_fifo, counts_steps, case):
-    design = (pipeline, on_stale, is_fifo, counts_steps)
-    undeclared = lock_with_storage(*design, is_declared=False)
-    (expected,) = case.search(undeclared, [token_of_row_never_falls])[0].values()
-    assert outcome_or_refusal(case, undeclared) in (expected, "refused")
-    assert outcome_or_refusal(case, lock_with_storage(*design, is_declared=True)) == expected

@@ -1,0 +1,323 @@
+"""Detects stale writes in ``models/lease_lock.py`` and in edited copies of it, from the effects of their steps.
+
+The *place* of a write is the index of its grant. A write is *stale* if it is applied after one with a higher place.
+
+The unedited storage has no data, only its highest token ``seen``. A field that an edit adds may be data, a queue or a
+log, and the steps do not show which. There are two ways to judge such a storage:
+
+- If it has ``stored_write``, that field says which write is applied. Two checks find omissions: no other field may
+  change without it, except those in ``queues`` and ``bookkeeping``, and each new write must be stored, queued or
+  refused.
+- Otherwise a write counts as applied if it is confirmed, or changes ``seen``. Any added field may be the data, and any
+  unanswered write may have been applied.
+
+If the verdict depends on something that the storage has not declared, ``refuse_doubt`` raises an error.
+"""
+
+from __future__ import annotations
+
+from typing import Any, ClassVar
+
+from attrs import asdict, evolve, frozen
+
+from everyway.language import Event, Kind, Message, ModelError, Node, NodeId, Observer, World
+
+DECLARE_DATA = """\
+Set a field stored_write, initially None, to (client, token) wherever the storage stores its data.
+List its fields that hold waiting writes in a class attribute, as in queues = ("inbox",).
+List its other fields that are not the data likewise, as in bookkeeping = ("requests",)."""
+UNKNOWN_GRANT = "has a client that got the lock without Granted"
+UNKNOWN_TOKEN = "took a write without a token from a client that was granted the lock twice"
+UNKNOWN_STORAGE = "is not a Storage"
+REMEDIES = {
+    UNKNOWN_GRANT: "Grant the lock with Granted or a subclass of it.",
+    UNKNOWN_TOKEN: "Keep the field token in grants and writes, even if the storage ignores it.",
+    UNKNOWN_STORAGE: "Derive its class from Storage.",
+}
+"""The remedy for each doubt that ``DECLARE_DATA`` does not resolve."""
+
+NO_TOKEN = -1
+"""The token of a message from which an edit has removed that field."""
+
+
+def listed(storage: Node | None, attribute: str) -> tuple[str, ...]:
+    """Return the field names in a storage's ``queues`` or ``bookkeeping``."""
+    value = getattr(storage, attribute, ())
+    names = value if isinstance(value, tuple | list | set | frozenset) else [value]
+    return tuple(name for name in names if isinstance(name, str))
+
+
+def recipients(event: Event, kind: type[Message]) -> set[NodeId]:
+    """Return the nodes to which a step sends a kind of message."""
+    return {envelope.to for envelope in event.action.sent if isinstance(envelope.message, kind)}
+
+
+@frozen
+class WriteOrder(Observer):
+    """Records the order of grants and writes. A subclass names the parts of its model, as each copy has its own."""
+
+    client_class: ClassVar[type[Node]]
+    storage_class: ClassVar[type[Node]]
+    grant_class: ClassVar[type[Message]]
+    write_class: ClassVar[type[Message]]
+    confirmation_class: ClassVar[type[Message]]
+    refusal_class: ClassVar[type[Message]]
+    number_field: ClassVar[str]
+    """The field of a grant and of a write that holds the token."""
+    highest_field: ClassVar[str]
+    """The field of the storage that holds the highest token."""
+
+    granted: tuple[tuple[NodeId, int], ...] = ()
+    """The client and token of each grant."""
+    newest: int = -1
+    """The index of the latest grant whose write was applied."""
+    stale: NodeId | None = None
+    """The client whose write was applied after that of a later holder."""
+
+    # The following fields change only in an edited model.
+    possible_data: frozenset[str] = frozenset()
+    """The added fields that accepted writes have changed."""
+    recorded: frozenset[int] = frozenset()
+    """The places of those writes. Each has been applied, or is queued."""
+    unsettled: frozenset[tuple[NodeId, int]] = frozenset()
+    """The client and place of each new write that is not known to have been applied or refused."""
+    unrefused: NodeId | None = None
+    """The client whose write arrived after an unsettled write of a later holder, and was not refused."""
+    outsider: NodeId | None = None
+    """The last writer that had no grant."""
+    lockless: NodeId | None = None
+    """The writer without a grant whose write was applied. It precedes all holders, and may overwrite nobody."""
+    other_requests: frozenset[str] = frozenset()
+    """The names of the message classes that clients send instead of ``Write``."""
+    is_stale_refused: bool = False
+    """Whether the stale write was answered with ``Refused``."""
+    doubt: str | None = None
+    """What the storage did, if that may or may not be a stale write."""
+
+    def has_acquired(self, client: Any) -> bool:
+        """Return whether a client's state says that it has got the lock."""
+        raise NotImplementedError
+
+    def has_sent_write(self, client: Any) -> bool:
+        """Return whether a client's state says that it has sent its write."""
+        raise NotImplementedError
+
+    def observe(self, event: Event) -> WriteOrder:
+        """Return the observer after a step."""
+        order = self
+        for envelope in event.action.sent:
+            if isinstance(envelope.message, self.grant_class):
+                token = getattr(envelope.message, self.number_field, NO_TOKEN)
+                is_resent = token != NO_TOKEN and (envelope.to, token) in order.granted
+                if not is_resent:
+                    order = evolve(order, granted=(*order.granted, (envelope.to, token)))
+        if isinstance(event.before, self.client_class):
+            return order.follow_client(event)
+        if not isinstance(event.before, self.storage_class):
+            return order
+        if event.kind in (Kind.CRASH, Kind.WIPE):
+            return order.follow_crash(event)
+        request = order.write_received(event)
+        if request and request[1] == NO_TOKEN and len(order.places_of(request[0])) > 1:
+            return evolve(order, doubt=UNKNOWN_TOKEN)
+        if hasattr(event.before, "stored_write"):
+            return order.follow_stored_write(event).follow_backlog(event)
+        if request:
+            return order.follow_request(event, *request)
+        return order.follow_other_step(event)
+
+    def follow_client(self, event: Event) -> WriteOrder:
+        """Observe with which messages a client gets the lock and starts to write."""
+        received = event.action.envelope
+        gets_lock = self.has_acquired(event.after) and not self.has_acquired(event.before)
+        if gets_lock and received and not self.places_of(received.to):
+            return evolve(self, doubt=UNKNOWN_GRANT)
+        if self.has_sent_write(event.before) or not self.has_sent_write(event.after):
+            return self
+        messages = [envelope.message for envelope in event.action.sent]
+        if any(isinstance(message, self.write_class) for message in messages):
+            return self
+        names = {type(message).__name__ for message in messages}
+        return evolve(self, other_requests=self.other_requests | names)
+
+    def write_received(self, event: Event) -> tuple[NodeId, int] | None:
+        """Return the sender and token of the write that a step receives, unless it is known to have no effect."""
+        action = event.action
+        is_ignored = not action.handler
+        crashed_before_effects = not action.wrote and not action.sent
+        if action.envelope is None or is_ignored or crashed_before_effects:
+            return None
+        if isinstance(event.message, self.write_class) or type(event.message).__name__ in self.other_requests:
+            return action.envelope.sender, getattr(event.message, self.number_field, NO_TOKEN)
+        return None
+
+    def follow_crash(self, event: Event) -> WriteOrder:
+        """Observe a crash of the storage. It may lose queued writes, and the replies of the step that it interrupts."""
+        if hasattr(event.before, "stored_write"):
+            return evolve(self, unsettled=frozenset())
+        replies = (self.confirmation_class, self.refusal_class)
+        return self.settling({one.to for one in event.action.unsent if isinstance(one.message, replies)})
+
+    def follow_stored_write(self, event: Event) -> WriteOrder:
+        """Observe the data of a storage that has ``stored_write``. No data may change without that field."""
+        old = getattr(event.before, "stored_write", None)
+        new = getattr(event.after, "stored_write", None)
+        if new not in (old, None):
+            writers = [client for client, _ in (*self.granted, *self.unsettled)]
+            if event.action.envelope:
+                writers.append(event.action.envelope.sender)
+            if isinstance(new, tuple) and len(new) == 2 and new[0] in writers:
+                return self.noting_writer(new[0]).landed(*new)
+            return evolve(self, doubt="set stored_write to something other than a holder's (client, token)")
+        not_data = {"stored_write", *listed(event.after, "queues"), *listed(event.after, "bookkeeping")}
+        changed_data = self.changed_added_fields(event) - not_data
+        is_same_write = new is not None and new == self.write_received(event)
+        if changed_data and not is_same_write:
+            return evolve(self, doubt=f"changed {min(changed_data)!r} without changing stored_write")
+        return self
+
+    def follow_backlog(self, event: Event) -> WriteOrder:
+        """Observe which writes have yet to appear in ``stored_write``, which an edit may forget to set."""
+        unsettled = set(self.unsettled)
+        if request := self.write_received(event):
+            client, token = request
+            seen = getattr(event.before, self.highest_field, None)
+            may_be_skipped = isinstance(seen, int) and isinstance(token, int) and NO_TOKEN < token < seen
+            if not may_be_skipped:
+                unsettled.add((client, self.place_of(client, token)))
+        has_stored_any = self.newest >= 0 or self.lockless is not None
+        if has_stored_any:
+            unsettled = {(client, place) for client, place in unsettled if place > self.newest}
+        return evolve(self, unsettled=frozenset(unsettled)).settling(recipients(event, self.refusal_class))
+
+    def follow_request(self, event: Event, client: NodeId, token: int) -> WriteOrder:
+        """Observe a step in which a storage without ``stored_write`` receives a write."""
+        if recipients(event, Message) - {client}:
+            return evolve(self, doubt="received a write and sent a message to another node")
+        place = self.place_of(client, token)
+        latest = max((self.newest, *self.recorded))
+        changed = self.changed_added_fields(event)
+        changes_token = getattr(event.after, self.highest_field, None) != getattr(
+            event.before, self.highest_field, None
+        )
+        is_confirmed = client in recipients(event, self.confirmation_class)
+        is_refused = client in recipients(event, self.refusal_class)
+        is_accepted = is_confirmed or changes_token
+
+        order = self.noting_writer(client)
+        if not (is_confirmed or is_refused):
+            order = order.leaving_unanswered(client, place)
+        if place < latest:
+            if is_accepted and place < self.newest and changed >= self.possible_data:
+                # Whichever field is the data, it has changed.
+                return evolve(order, stale=client, is_stale_refused=is_refused)
+            if overwritten := changed & self.possible_data:
+                return evolve(order, doubt=f"changed {min(overwritten)!r} for a write that arrived too late")
+            if is_accepted:
+                return evolve(order, doubt="accepted a write that arrived too late, but may have skipped it")
+            return order
+
+        if is_refused and not is_accepted and place == latest:
+            return order
+        if changes_token and client in recipients(event, Message) and not (is_confirmed or is_refused):
+            return evolve(order, doubt="answered a write with neither Written nor Refused")
+        order = order.recording(place, changed)
+        may_be_queued = bool(changed) and not is_confirmed
+        return order.landed(client, token) if is_accepted and not may_be_queued else order
+
+    def follow_other_step(self, event: Event) -> WriteOrder:
+        """Observe any other step of such a storage. It may apply or confirm a write that arrived earlier."""
+        changed = self.changed_added_fields(event)
+        confirmed = [self.first_place_of(client) for client in recipients(event, self.confirmation_class)]
+        if len(confirmed) > 1 or any(place < max(self.newest, 0) for place in confirmed):
+            return evolve(self, doubt="confirmed queued writes together or out of order")
+        # One changed field is the queue. A second one could be data from another write than the confirmed one.
+        if confirmed and len(changed) <= 1:
+            return evolve(self, newest=confirmed[0]).recording(confirmed[0], changed)
+        # The data of an old write can come only from a field or from a message.
+        if changed and (self.recorded or event.action.envelope):
+            return evolve(self, doubt=f"changed {min(changed)!r} in a step that names no write")
+        return self
+
+    def changed_added_fields(self, event: Event) -> frozenset[str]:
+        """Return the fields that an edit has added to the storage, and that a step of it changes."""
+        assert event.before is not None
+        before = asdict(event.before, recurse=False)
+        changed = frozenset(field for field, value in before.items() if getattr(event.after, field) != value)
+        return changed - {self.highest_field}
+
+    def landed(self, client: NodeId, token: int) -> WriteOrder:
+        """Return the observer after a client's write was applied."""
+        place = self.place_of(client, token)
+        if place < self.newest:
+            return evolve(self, stale=client)
+        if place >= 0:
+            return evolve(self, newest=place)
+        return (
+            evolve(self, lockless=client) if self.lockless in (None, client) else evolve(self, stale=client)
+        )
+
+    def noting_writer(self, writer: NodeId) -> WriteOrder:
+        """Return the observer after a write from this node."""
+        return self if self.places_of(writer) else evolve(self, outsider=writer)
+
+    def leaving_unanswered(self, client: NodeId, place: int) -> WriteOrder:
+        """Return the observer after a write was neither confirmed nor refused.
+
+        A storage that confirms the writes that it applies may drop late ones. If it has not confirmed a newer write
+        either, then its silence says nothing.
+        """
+        if any(other > place for _, other in self.unsettled):
+            return evolve(self, unrefused=client)
+        if place > max((self.newest, *self.recorded)):
+            return evolve(self, unsettled=self.unsettled | {(client, place)})
+        return self
+
+    def settling(self, clients: set[NodeId]) -> WriteOrder:
+        """Return the observer after the storage has answered the writes of some clients."""
+        unsettled = frozenset((client, place) for client, place in self.unsettled if client not in clients)
+        unrefused = None if self.unrefused in clients else self.unrefused
+        return evolve(self, unsettled=unsettled, unrefused=unrefused)
+
+    def recording(self, place: int, changed: frozenset[str]) -> WriteOrder:
+        """Return the observer after an accepted write has changed some added fields."""
+        if not changed:
+            return self
+        return evolve(self, possible_data=self.possible_data | changed, recorded=self.recorded | {place})
+
+    def places_of(self, client: NodeId) -> list[int]:
+        """Return the indices of a client's grants."""
+        return [index for index, (holder, _) in enumerate(self.granted) if holder == client]
+
+    def first_place_of(self, client: NodeId) -> int:
+        """Return the place of a client's first recorded write, or else of its first grant. ``Written`` has no token."""
+        places = self.places_of(client)
+        return min(self.recorded.intersection(places) or places, default=-1)
+
+    def place_of(self, client: NodeId, token: int) -> int:
+        """Return the place of a write. A token that was never granted stands for the client's latest grant."""
+        if (client, token) in self.granted:
+            return self.granted.index((client, token))
+        return max(self.places_of(client), default=-1)
+
+    def refuse_doubt(self, world: World) -> None:
+        """Raise an error with the remedy, unless every write is accounted for."""
+        storages = world.nodes(self.storage_class)
+        is_declared = any(hasattr(storage, "stored_write") for storage in storages)
+        queues = [getattr(storage, name, None) for storage in storages for name in listed(storage, "queues")]
+        has_missing_write = is_declared and self.unsettled and not any(queues)
+
+        if not storages:
+            problem = UNKNOWN_STORAGE
+        elif self.outsider and not isinstance(world[self.outsider], self.client_class):
+            problem = f"took a write from {self.outsider}, which is not a client"
+        elif self.doubt:
+            problem = self.doubt
+        elif self.unrefused:
+            problem = "answered two writes that arrived out of order with neither Written nor Refused"
+        elif has_missing_write:
+            problem = "has not put a write into stored_write or its queues, nor answered it with Refused"
+        else:
+            return
+        remedy = REMEDIES.get(problem, DECLARE_DATA)
+        raise ModelError(f"cannot tell whether a stale write is applied: the storage {problem}.\n{remedy}")
