@@ -187,9 +187,10 @@ class Storage(Node):
 
     - Add a field ``stored_write``, initially None. Set it to ``(client, token)`` wherever the data is stored.
     - List the fields that hold waiting writes, and are empty otherwise, as in ``queues = ("inbox",)``.
-    - List any other fields that are not the data, as in ``bookkeeping = ("requests",)``.
+    - List any other fields that are not the data, as in ``bookkeeping = ("requests",)``. Add the names of the
+      messages that it sends to other nodes than its clients, if those nodes do not store the data.
 
-    The promise ignores other kinds of nodes, and treats several storages as one.
+    The promise treats several storages as one.
     """
 
     seen: int = durable(0)
@@ -279,7 +280,7 @@ def lease_has_expired(service: LockService, world: World) -> bool:
     if not isinstance(has_expired, bool):
         raise ModelError(
             "cannot tell whether a lease had expired when a message ended it.\n"
-            "Give the lock service a Boolean field or property has_expired, which says so for the current lease."
+            "Give the lock service a Boolean field or @property has_expired, which says so for the current lease."
         )
     return has_expired
 

@@ -11,6 +11,8 @@ log, and the steps do not show which. There are two ways to judge such a storage
 - Otherwise a write counts as applied if it is confirmed, or changes ``seen``. Any added field may be the data, and any
   unanswered write may have been applied.
 
+A storage may send other nodes than its clients only the messages that it lists in ``bookkeeping``.
+
 If the verdict depends on something that the storage has not declared, ``refuse_doubt`` raises an error.
 """
 
@@ -20,28 +22,28 @@ from typing import Any, ClassVar
 
 from attrs import asdict, evolve, frozen
 
-from everyway.language import Event, Kind, Message, ModelError, Node, NodeId, Observer, World
+from everyway.language import Envelope, Event, Kind, Message, ModelError, Node, NodeId, Observer, World
 
+# Remedies.
 DECLARE_DATA = """\
 Set a field stored_write, initially None, to (client, token) wherever the storage stores its data.
-List its fields that hold waiting writes in a class attribute, as in queues = ("inbox",).
-List its other fields that are not the data likewise, as in bookkeeping = ("requests",)."""
-UNKNOWN_GRANT = "has a client that got the lock without Granted"
-UNKNOWN_TOKEN = "took a write without a token from a client that was granted the lock twice"
-UNKNOWN_STORAGE = "is not a Storage"
-REMEDIES = {
-    UNKNOWN_GRANT: "Grant the lock with Granted or a subclass of it.",
-    UNKNOWN_TOKEN: "Keep the field token in grants and writes, even if the storage ignores it.",
-    UNKNOWN_STORAGE: "Derive its class from Storage.",
-}
-"""The remedy for each doubt that ``DECLARE_DATA`` does not resolve."""
+Then list its fields that hold waiting writes in a class attribute, as in queues = ("inbox",), and its other \
+fields that are not the data, as in bookkeeping = ("requests",)."""
+DECLARE_FIELD = """\
+If that field is the data, set stored_write to (client, token) there, even for a deletion. Make both fields \
+durable, or both volatile.
+Otherwise list it in the class attribute queues, if it holds waiting writes, or else in bookkeeping."""
+DECLARE_MESSAGE = """\
+If the receiver stores the data, derive it from Storage, and the sender from Node.
+Otherwise list the name of that message in the sender's class attribute bookkeeping.
+In either case, set a field stored_write of the Storage to (client, token) wherever it stores its data."""
 
 NO_TOKEN = -1
 """The token of a message from which an edit has removed that field."""
 
 
 def listed(storage: Node | None, attribute: str) -> tuple[str, ...]:
-    """Return the field names in a storage's ``queues`` or ``bookkeeping``."""
+    """Return the names in a storage's ``queues`` or ``bookkeeping``."""
     value = getattr(storage, attribute, ())
     names = value if isinstance(value, tuple | list | set | frozenset) else [value]
     return tuple(name for name in names if isinstance(name, str))
@@ -92,7 +94,7 @@ class WriteOrder(Observer):
     is_stale_refused: bool = False
     """Whether the stale write was answered with ``Refused``."""
     doubt: str | None = None
-    """What the storage did, if that may or may not be a stale write."""
+    """A description of a step that may or may not be a stale write, and the remedy."""
 
     def has_acquired(self, client: Any) -> bool:
         """Return whether a client's state says that it has got the lock."""
@@ -119,8 +121,17 @@ class WriteOrder(Observer):
             return order.follow_crash(event)
         request = order.write_received(event)
         if request and request[1] == NO_TOKEN and len(order.places_of(request[0])) > 1:
-            return evolve(order, doubt=UNKNOWN_TOKEN)
-        if hasattr(event.before, "stored_write"):
+            return order.doubting(
+                event,
+                "took a write without a token from a client that was granted the lock twice",
+                "Keep the field token in grants and writes, even if the storage ignores it.",
+            )
+        is_declared = hasattr(event.before, "stored_write")
+        may_hold_write = is_declared or request or order.recorded
+        if may_hold_write and (passed_on := order.sent_to_third_party(event)):
+            problem = f"sent {type(passed_on.message).__name__} to {passed_on.to}"
+            return order.doubting(event, problem, DECLARE_MESSAGE)
+        if is_declared:
             return order.follow_stored_write(event).follow_backlog(event)
         if request:
             return order.follow_request(event, *request)
@@ -131,7 +142,9 @@ class WriteOrder(Observer):
         received = event.action.envelope
         gets_lock = self.has_acquired(event.after) and not self.has_acquired(event.before)
         if gets_lock and received and not self.places_of(received.to):
-            return evolve(self, doubt=UNKNOWN_GRANT)
+            return self.doubting(
+                event, "got the lock without Granted", "Grant it with that class or a subclass."
+            )
         if self.has_sent_write(event.before) or not self.has_sent_write(event.after):
             return self
         messages = [envelope.message for envelope in event.action.sent]
@@ -151,6 +164,18 @@ class WriteOrder(Observer):
             return action.envelope.sender, getattr(event.message, self.number_field, NO_TOKEN)
         return None
 
+    def sent_to_third_party(self, event: Event) -> Envelope | None:
+        """Return a message with which the storage may pass a write on, to be applied where it is not observed."""
+        parties = {event.node, *(client for client, _ in self.granted)}
+        if request := self.write_received(event):
+            parties.add(request[0])
+        for envelope in event.action.sent:
+            is_reply = isinstance(envelope.message, (self.confirmation_class, self.refusal_class))
+            is_listed = type(envelope.message).__name__ in listed(event.after, "bookkeeping")
+            if not (envelope.to in parties or is_reply or is_listed):
+                return envelope
+        return None
+
     def follow_crash(self, event: Event) -> WriteOrder:
         """Observe a crash of the storage. It may lose queued writes, and the replies of the step that it interrupts."""
         if hasattr(event.before, "stored_write"):
@@ -168,20 +193,26 @@ class WriteOrder(Observer):
                 writers.append(event.action.envelope.sender)
             if isinstance(new, tuple) and len(new) == 2 and new[0] in writers:
                 return self.noting_writer(new[0]).landed(*new)
-            return evolve(self, doubt="set stored_write to something other than a holder's (client, token)")
+            return self.doubting(event, f"set stored_write to {new!r}, not to a holder's (client, token)")
         not_data = {"stored_write", *listed(event.after, "queues"), *listed(event.after, "bookkeeping")}
         changed_data = self.changed_added_fields(event) - not_data
         is_same_write = new is not None and new == self.write_received(event)
         if changed_data and not is_same_write:
-            return evolve(self, doubt=f"changed {min(changed_data)!r} without changing stored_write")
+            return self.doubting(
+                event, f"changed {min(changed_data)!r} without a new stored_write", DECLARE_FIELD
+            )
         return self
 
     def follow_backlog(self, event: Event) -> WriteOrder:
         """Observe which writes have yet to appear in ``stored_write``, which an edit may forget to set."""
-        unsettled = set(self.unsettled)
+        # A confirmation reveals a write even if its request was not recognized. That is at least the client's first.
+        confirmed = [self.first_place_of(client) for client in recipients(event, self.confirmation_class)]
+        writes = [self.granted[place] for place in confirmed if place >= 0]
         if request := self.write_received(event):
-            client, token = request
-            seen = getattr(event.before, self.highest_field, None)
+            writes.append(request)
+        unsettled = set(self.unsettled)
+        seen = getattr(event.before, self.highest_field, None)
+        for client, token in writes:
             may_be_skipped = isinstance(seen, int) and isinstance(token, int) and NO_TOKEN < token < seen
             if not may_be_skipped:
                 unsettled.add((client, self.place_of(client, token)))
@@ -193,7 +224,7 @@ class WriteOrder(Observer):
     def follow_request(self, event: Event, client: NodeId, token: int) -> WriteOrder:
         """Observe a step in which a storage without ``stored_write`` receives a write."""
         if recipients(event, Message) - {client}:
-            return evolve(self, doubt="received a write and sent a message to another node")
+            return self.doubting(event, "received one write and sent a message to another node")
         place = self.place_of(client, token)
         latest = max((self.newest, *self.recorded))
         changed = self.changed_added_fields(event)
@@ -208,19 +239,25 @@ class WriteOrder(Observer):
         if not (is_confirmed or is_refused):
             order = order.leaving_unanswered(client, place)
         if place < latest:
-            if is_accepted and place < self.newest and changed >= self.possible_data:
+            may_report_failure = not (changed or changes_token) and self.confirms_with_status(event)
+            is_applied = is_accepted and not may_report_failure
+            if is_applied and place < self.newest and changed >= self.possible_data:
                 # Whichever field is the data, it has changed.
                 return evolve(order, stale=client, is_stale_refused=is_refused)
             if overwritten := changed & self.possible_data:
-                return evolve(order, doubt=f"changed {min(overwritten)!r} for a write that arrived too late")
+                return order.doubting(
+                    event, f"changed {min(overwritten)!r} for a write that arrived too late"
+                )
             if is_accepted:
-                return evolve(order, doubt="accepted a write that arrived too late, but may have skipped it")
+                return order.doubting(
+                    event, "accepted a write that arrived too late, but may have skipped it"
+                )
             return order
 
         if is_refused and not is_accepted and place == latest:
             return order
         if changes_token and client in recipients(event, Message) and not (is_confirmed or is_refused):
-            return evolve(order, doubt="answered a write with neither Written nor Refused")
+            return order.doubting(event, "answered a write with neither Written nor Refused")
         order = order.recording(place, changed)
         may_be_queued = bool(changed) and not is_confirmed
         return order.landed(client, token) if is_accepted and not may_be_queued else order
@@ -230,13 +267,13 @@ class WriteOrder(Observer):
         changed = self.changed_added_fields(event)
         confirmed = [self.first_place_of(client) for client in recipients(event, self.confirmation_class)]
         if len(confirmed) > 1 or any(place < max(self.newest, 0) for place in confirmed):
-            return evolve(self, doubt="confirmed queued writes together or out of order")
+            return self.doubting(event, "confirmed queued writes together or out of order")
         # One changed field is the queue. A second one could be data from another write than the confirmed one.
         if confirmed and len(changed) <= 1:
             return evolve(self, newest=confirmed[0]).recording(confirmed[0], changed)
         # The data of an old write can come only from a field or from a message.
         if changed and (self.recorded or event.action.envelope):
-            return evolve(self, doubt=f"changed {min(changed)!r} in a step that names no write")
+            return self.doubting(event, f"changed {min(changed)!r} in a step that names no write")
         return self
 
     def changed_added_fields(self, event: Event) -> frozenset[str]:
@@ -245,6 +282,19 @@ class WriteOrder(Observer):
         before = asdict(event.before, recurse=False)
         changed = frozenset(field for field, value in before.items() if getattr(event.after, field) != value)
         return changed - {self.highest_field}
+
+    def confirms_with_status(self, event: Event) -> bool:
+        """Return whether a step sends a confirmation with a field other than the token, as in ``Written(ok=False)``."""
+        confirmations = [
+            one.message for one in event.action.sent if isinstance(one.message, self.confirmation_class)
+        ]
+        return any(asdict(message, recurse=False).keys() - {self.number_field} for message in confirmations)
+
+    def doubting(self, event: Event, problem: str, remedy: str = DECLARE_DATA) -> WriteOrder:
+        """Return the observer after a step that it cannot judge."""
+        return evolve(
+            self, doubt=f"{type(event.before).__name__}.{event.action.handler} {problem}.\n{remedy}"
+        )
 
     def landed(self, client: NodeId, token: int) -> WriteOrder:
         """Return the observer after a client's write was applied."""
@@ -308,16 +358,17 @@ class WriteOrder(Observer):
         has_missing_write = is_declared and self.unsettled and not any(queues)
 
         if not storages:
-            problem = UNKNOWN_STORAGE
+            doubt = "no node is a Storage.\nDerive the storage's class from Storage."
         elif self.outsider and not isinstance(world[self.outsider], self.client_class):
-            problem = f"took a write from {self.outsider}, which is not a client"
+            doubt = f"the storage took a write from {self.outsider}, which is not a client.\n{DECLARE_DATA}"
         elif self.doubt:
-            problem = self.doubt
+            doubt = self.doubt
         elif self.unrefused:
-            problem = "answered two writes that arrived out of order with neither Written nor Refused"
+            doubt = f"two writes arrived out of order, and got neither Written nor Refused.\n{DECLARE_DATA}"
         elif has_missing_write:
-            problem = "has not put a write into stored_write or its queues, nor answered it with Refused"
+            doubt = (
+                f"a write is neither in stored_write, nor queued, nor answered with Refused.\n{DECLARE_DATA}"
+            )
         else:
             return
-        remedy = REMEDIES.get(problem, DECLARE_DATA)
-        raise ModelError(f"cannot tell whether a stale write is applied: the storage {problem}.\n{remedy}")
+        raise ModelError(f"cannot tell whether a stale write is applied: {doubt}")

@@ -77,6 +77,11 @@ NO_TOKEN_IN_WRITE = NO_FENCING | {
     "Write(self.token)": "Write()",
     "become(seen=max(self.seen, write.token))": "stay()",
 }
+TELLS_THE_SERVICE = {"client, Written())": "client, Written()).send('L', Release(0))"}
+REPLIES_WITH_STATUS = {
+    "class Written(Message):": "@frozen\nclass Written(Message):\n    ok: bool = True",
+    REFUSE: "self.send(client, Written(ok=False))",
+}
 RELAYS_WRITES = {
     "self.storage, Write(": "self.service, Write(",
     "    @on(Release)\n": (
@@ -183,6 +188,8 @@ RIGHT = {
     "counts refusals beside its data": field("refusals", 0, refused="self.refusals + 1")
     | STORED_WRITE
     | declares("bookkeeping", "refusals"),
+    "tells the service": TELLS_THE_SERVICE | STORED_WRITE | declares("bookkeeping", "Release"),
+    "replies with a status": REPLIES_WITH_STATUS | STORED_WRITE,
     "sends no confirmation": NO_CONFIRMATION,
     "confirms later": CONFIRMS_LATER | STORED_WRITE | declares("queues", "owed"),
     "releases lazily": RELEASES_LAZILY,
@@ -195,12 +202,23 @@ UNCLEAR = {
     "in a step that names no write": CONFIRMS_LATER | {":]).send(client, Written())": ":])"},
     "neither Written nor Refused": NO_FENCING | {"Written())": "Granted(write.token))"},
     "sent a message to another node": {"client, Written())": "['C1', 'C2'], Written())"},
-    "has not put a write into stored_write": field("stored_write") | NO_FENCING,
-    "two writes that arrived out of order": NO_CONFIRMATION | NO_FENCING,
-    "changed 'row' without changing stored_write": field("row", None, "client", "client") | STORED_WRITE,
+    "neither in stored_write, nor queued": field("stored_write") | NO_FENCING,
+    "two writes arrived out of order": NO_CONFIRMATION | NO_FENCING,
+    "Storage.write changed 'row' without a new stored_write": field("row", None, "client", "client")
+    | STORED_WRITE,
     "from L, which is not a client": RELAYS_WRITES | NO_FENCING,
+    "nor answered with Refused": field("stored_write")
+    | NO_FENCING
+    | {
+        "@on(Write)": "@on(Release)",
+        **RELAYS_WRITES,
+        "self.send('S', write)": "self.send('S', Release(write.token))",
+        "client, Written())": "['C1', 'C2'], Written())",
+    },
+    "sent Release to L": TELLS_THE_SERVICE | STORED_WRITE,
+    "Storage.write accepted a write that arrived too late": REPLIES_WITH_STATUS,
     "without Granted": NO_FENCING | {"client, Granted(": "client, Release(", "@on(Granted)": "@on(Release)"},
-    "is not a Storage": NO_FENCING
+    "no node is a Storage": NO_FENCING
     | {
         "class Storage(Node):": "class Database(Node):",
         "# Properties.": "class Storage(Database):\n    pass",
@@ -208,8 +226,8 @@ UNCLEAR = {
     },
     "arrived too late": field("row", None, "client", "client")
     | {FENCING: "if write.token == self.seen + 1:"},
-    "something other than": field("stored_write", accepted="client"),
-    "Boolean field or property has_expired": expires_lazily("is_warned"),
+    "set stored_write to 'C.', not to": field("stored_write", accepted="client"),
+    "Boolean field or @property has_expired": expires_lazily("is_warned"),
 }
 """Edits by a part of their error."""
 
