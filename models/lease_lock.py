@@ -185,12 +185,12 @@ class Storage(Node):
 
     If you make it queue, skip or log writes, the promise "no stale write" needs to know what its data is:
 
-    - Add a field ``stored_write``, initially None. Set it to ``(client, token)`` wherever the data is stored.
+    - Add ``stored_write: object = durable(None)``. Set it to ``(client, token)`` wherever the data is stored.
     - List the fields that hold waiting writes, and are empty otherwise, as in ``queues = ("inbox",)``.
     - List any other fields that are not the data, as in ``bookkeeping = ("requests",)``. Add the names of the
-      messages that it sends to other nodes than its clients, if those nodes do not store the data.
+      messages that it sends to nodes other than its clients, if those nodes do not store the data.
 
-    The promise treats several storages as one.
+    The promise trusts these lists. It is meant for a single storage.
     """
 
     seen: int = durable(0)
@@ -230,6 +230,9 @@ class InOrder(WriteOrder):
 
     def has_sent_write(self, client: Any) -> bool:
         return client.phase in (Phase.WRITING, Phase.WROTE)
+
+    def has_succeeded(self, client: Any) -> bool:
+        return client.phase is Phase.WROTE
 
 
 @always

@@ -8,10 +8,10 @@ log, and the steps do not show which. There are two ways to judge such a storage
 - If it has ``stored_write``, that field says which write is applied. Two checks find omissions: no other field may
   change without it, except those in ``queues`` and ``bookkeeping``, and each new write must be stored, queued or
   refused.
-- Otherwise a write counts as applied if it is confirmed, or changes ``seen``. Any added field may be the data, and any
-  unanswered write may have been applied.
+- Otherwise a write counts as applied if it is confirmed, or changes ``seen``. Any added field may be the data,
+  except a counter of refusals, and any unanswered write may have been applied.
 
-A storage may send other nodes than its clients only the messages that it lists in ``bookkeeping``.
+A message of the storage to a node that is not a client could pass a write on, so it must be listed in ``bookkeeping``.
 
 If the verdict depends on something that the storage has not declared, ``refuse_doubt`` raises an error.
 """
@@ -26,7 +26,7 @@ from everyway.language import Envelope, Event, Kind, Message, ModelError, Node, 
 
 # Remedies.
 DECLARE_DATA = """\
-Set a field stored_write, initially None, to (client, token) wherever the storage stores its data.
+Give the storage a field stored_write: object = durable(None), and set it to (client, token) wherever it stores data.
 Then list its fields that hold waiting writes in a class attribute, as in queues = ("inbox",), and its other \
 fields that are not the data, as in bookkeeping = ("requests",)."""
 DECLARE_FIELD = """\
@@ -35,8 +35,14 @@ durable, or both volatile.
 Otherwise list it in the class attribute queues, if it holds waiting writes, or else in bookkeeping."""
 DECLARE_MESSAGE = """\
 If the receiver stores the data, derive it from Storage, and the sender from Node.
-Otherwise list the name of that message in the sender's class attribute bookkeeping.
+Otherwise list that message in the sender's class attribute bookkeeping.
 In either case, set a field stored_write of the Storage to (client, token) wherever it stores its data."""
+KEEP_ONE_STORAGE = (
+    "Derive only the authoritative one from Storage, or replace this promise with one about your replicas."
+)
+STORE_EACH_WRITE = """\
+Set stored_write wherever the data is stored, for one write in each step.
+If writes wait in a field, list it in a class attribute, as in queues = ("inbox",)."""
 
 NO_TOKEN = -1
 """The token of a message from which an edit has removed that field."""
@@ -45,8 +51,15 @@ NO_TOKEN = -1
 def listed(storage: Node | None, attribute: str) -> tuple[str, ...]:
     """Return the names in a storage's ``queues`` or ``bookkeeping``."""
     value = getattr(storage, attribute, ())
-    names = value if isinstance(value, tuple | list | set | frozenset) else [value]
+    entries = value if isinstance(value, tuple | list | set | frozenset) else [value]
+    names = [entry.__name__ if isinstance(entry, type) else entry for entry in entries]
     return tuple(name for name in names if isinstance(name, str))
+
+
+def is_counted_up(event: Event, field: str) -> bool:
+    """Return whether a step adds one to a field. A counter of refusals holds nothing of the writes."""
+    old = getattr(event.before, field)
+    return type(old) is int and getattr(event.after, field) == old + 1
 
 
 def recipients(event: Event, kind: type[Message]) -> set[NodeId]:
@@ -91,6 +104,8 @@ class WriteOrder(Observer):
     """The writer without a grant whose write was applied. It precedes all holders, and may overwrite nobody."""
     other_requests: frozenset[str] = frozenset()
     """The names of the message classes that clients send instead of ``Write``."""
+    other_replies: frozenset[str] = frozenset()
+    """The names of the message classes with which the storage answers late writes instead of ``Refused``."""
     is_stale_refused: bool = False
     """Whether the stale write was answered with ``Refused``."""
     doubt: str | None = None
@@ -102,6 +117,10 @@ class WriteOrder(Observer):
 
     def has_sent_write(self, client: Any) -> bool:
         """Return whether a client's state says that it has sent its write."""
+        raise NotImplementedError
+
+    def has_succeeded(self, client: Any) -> bool:
+        """Return whether a client's state says that its write was applied."""
         raise NotImplementedError
 
     def observe(self, event: Event) -> WriteOrder:
@@ -138,7 +157,11 @@ class WriteOrder(Observer):
         return order.follow_other_step(event)
 
     def follow_client(self, event: Event) -> WriteOrder:
-        """Observe with which messages a client gets the lock and starts to write."""
+        """Observe with which messages a client gets the lock, starts to write and succeeds."""
+        reply = type(event.message).__name__
+        succeeds = self.has_succeeded(event.after) and not self.has_succeeded(event.before)
+        if succeeds and reply in self.other_replies:
+            return self.doubting(event, f"took {reply} for a success, although the write arrived too late")
         received = event.action.envelope
         gets_lock = self.has_acquired(event.after) and not self.has_acquired(event.before)
         if gets_lock and received and not self.places_of(received.to):
@@ -187,14 +210,14 @@ class WriteOrder(Observer):
         """Observe the data of a storage that has ``stored_write``. No data may change without that field."""
         old = getattr(event.before, "stored_write", None)
         new = getattr(event.after, "stored_write", None)
-        if new not in (old, None):
+        if new != old:
             writers = [client for client, _ in (*self.granted, *self.unsettled)]
             if event.action.envelope:
                 writers.append(event.action.envelope.sender)
             if isinstance(new, tuple) and len(new) == 2 and new[0] in writers:
                 return self.noting_writer(new[0]).landed(*new)
             return self.doubting(event, f"set stored_write to {new!r}, not to a holder's (client, token)")
-        not_data = {"stored_write", *listed(event.after, "queues"), *listed(event.after, "bookkeeping")}
+        not_data = {*listed(event.after, "queues"), *listed(event.after, "bookkeeping")}
         changed_data = self.changed_added_fields(event) - not_data
         is_same_write = new is not None and new == self.write_received(event)
         if changed_data and not is_same_write:
@@ -227,33 +250,18 @@ class WriteOrder(Observer):
             return self.doubting(event, "received one write and sent a message to another node")
         place = self.place_of(client, token)
         latest = max((self.newest, *self.recorded))
-        changed = self.changed_added_fields(event)
-        changes_token = getattr(event.after, self.highest_field, None) != getattr(
-            event.before, self.highest_field, None
-        )
         is_confirmed = client in recipients(event, self.confirmation_class)
         is_refused = client in recipients(event, self.refusal_class)
-        is_accepted = is_confirmed or changes_token
 
         order = self.noting_writer(client)
         if not (is_confirmed or is_refused):
             order = order.leaving_unanswered(client, place)
         if place < latest:
-            may_report_failure = not (changed or changes_token) and self.confirms_with_status(event)
-            is_applied = is_accepted and not may_report_failure
-            if is_applied and place < self.newest and changed >= self.possible_data:
-                # Whichever field is the data, it has changed.
-                return evolve(order, stale=client, is_stale_refused=is_refused)
-            if overwritten := changed & self.possible_data:
-                return order.doubting(
-                    event, f"changed {min(overwritten)!r} for a write that arrived too late"
-                )
-            if is_accepted:
-                return order.doubting(
-                    event, "accepted a write that arrived too late, but may have skipped it"
-                )
-            return order
+            return order.follow_late_request(event, client, place)
 
+        changed = self.changed_added_fields(event)
+        changes_token = self.changes_token(event)
+        is_accepted = is_confirmed or changes_token
         if is_refused and not is_accepted and place == latest:
             return order
         if changes_token and client in recipients(event, Message) and not (is_confirmed or is_refused):
@@ -261,6 +269,28 @@ class WriteOrder(Observer):
         order = order.recording(place, changed)
         may_be_queued = bool(changed) and not is_confirmed
         return order.landed(client, token) if is_accepted and not may_be_queued else order
+
+    def follow_late_request(self, event: Event, client: NodeId, place: int) -> WriteOrder:
+        """Observe a write that arrives after such a storage has applied or queued that of a later holder."""
+        changed = self.changed_added_fields(event)
+        changes_token = self.changes_token(event)
+        is_accepted = changes_token or client in recipients(event, self.confirmation_class)
+        is_refused = client in recipients(event, self.refusal_class)
+
+        may_report_failure = not (changed or changes_token) and self.confirms_with_status(event)
+        is_applied = is_accepted and not may_report_failure
+        if is_applied and place < self.newest and changed >= self.possible_data:
+            # Whichever field is the data, it has changed.
+            return evolve(self, stale=client, is_stale_refused=is_refused)
+        for field in sorted(changed):
+            if field in self.possible_data or not is_counted_up(event, field):
+                return self.doubting(event, f"changed {field!r} for a write that arrived too late")
+        if is_accepted:
+            return self.doubting(event, "accepted a write that arrived too late, but may have skipped it")
+        if is_refused:
+            return self
+        replies = {type(envelope.message).__name__ for envelope in event.action.sent}
+        return evolve(self, other_replies=self.other_replies | replies)
 
     def follow_other_step(self, event: Event) -> WriteOrder:
         """Observe any other step of such a storage. It may apply or confirm a write that arrived earlier."""
@@ -273,7 +303,9 @@ class WriteOrder(Observer):
             return evolve(self, newest=confirmed[0]).recording(confirmed[0], changed)
         # The data of an old write can come only from a field or from a message.
         if changed and (self.recorded or event.action.envelope):
-            return self.doubting(event, f"changed {min(changed)!r} in a step that names no write")
+            return self.doubting(
+                event, f"changed {min(changed)!r} in a step that does not show which write it applies"
+            )
         return self
 
     def changed_added_fields(self, event: Event) -> frozenset[str]:
@@ -282,6 +314,11 @@ class WriteOrder(Observer):
         before = asdict(event.before, recurse=False)
         changed = frozenset(field for field, value in before.items() if getattr(event.after, field) != value)
         return changed - {self.highest_field}
+
+    def changes_token(self, event: Event) -> bool:
+        """Return whether a step changes the storage's highest token."""
+        old = getattr(event.before, self.highest_field, None)
+        return getattr(event.after, self.highest_field, None) != old
 
     def confirms_with_status(self, event: Event) -> bool:
         """Return whether a step sends a confirmation with a field other than the token, as in ``Written(ok=False)``."""
@@ -292,9 +329,8 @@ class WriteOrder(Observer):
 
     def doubting(self, event: Event, problem: str, remedy: str = DECLARE_DATA) -> WriteOrder:
         """Return the observer after a step that it cannot judge."""
-        return evolve(
-            self, doubt=f"{type(event.before).__name__}.{event.action.handler} {problem}.\n{remedy}"
-        )
+        handler = f"{type(event.before).__name__}.{event.action.handler}"
+        return evolve(self, doubt=f"{handler} {problem}.\n{remedy}")
 
     def landed(self, client: NodeId, token: int) -> WriteOrder:
         """Return the observer after a client's write was applied."""
@@ -303,9 +339,9 @@ class WriteOrder(Observer):
             return evolve(self, stale=client)
         if place >= 0:
             return evolve(self, newest=place)
-        return (
-            evolve(self, lockless=client) if self.lockless in (None, client) else evolve(self, stale=client)
-        )
+        if self.lockless in (None, client):
+            return evolve(self, lockless=client)
+        return evolve(self, stale=client)
 
     def noting_writer(self, writer: NodeId) -> WriteOrder:
         """Return the observer after a write from this node."""
@@ -359,6 +395,8 @@ class WriteOrder(Observer):
 
         if not storages:
             doubt = "no node is a Storage.\nDerive the storage's class from Storage."
+        elif is_declared and len(storages) > 1:
+            doubt = f"there are several storages, which may lag behind each other.\n{KEEP_ONE_STORAGE}"
         elif self.outsider and not isinstance(world[self.outsider], self.client_class):
             doubt = f"the storage took a write from {self.outsider}, which is not a client.\n{DECLARE_DATA}"
         elif self.doubt:
@@ -366,9 +404,9 @@ class WriteOrder(Observer):
         elif self.unrefused:
             doubt = f"two writes arrived out of order, and got neither Written nor Refused.\n{DECLARE_DATA}"
         elif has_missing_write:
-            doubt = (
-                f"a write is neither in stored_write, nor queued, nor answered with Refused.\n{DECLARE_DATA}"
-            )
+            client, _ = min(self.unsettled)
+            problem = f"{client}'s write is neither in stored_write, nor queued, nor answered with Refused"
+            doubt = f"{problem}.\n{STORE_EACH_WRITE}"
         else:
             return
         raise ModelError(f"cannot tell whether a stale write is applied: {doubt}")

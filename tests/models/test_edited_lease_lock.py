@@ -82,6 +82,7 @@ REPLIES_WITH_STATUS = {
     "class Written(Message):": "@frozen\nclass Written(Message):\n    ok: bool = True",
     REFUSE: "self.send(client, Written(ok=False))",
 }
+OTHER_REPLY = {REFUSE: "self.send(client, Acquire())"}
 RELAYS_WRITES = {
     "self.storage, Write(": "self.service, Write(",
     "    @on(Release)\n": (
@@ -190,6 +191,7 @@ RIGHT = {
     | declares("bookkeeping", "refusals"),
     "tells the service": TELLS_THE_SERVICE | STORED_WRITE | declares("bookkeeping", "Release"),
     "replies with a status": REPLIES_WITH_STATUS | STORED_WRITE,
+    "refuses with another message": OTHER_REPLY | {"@on(Refused)": "@on(Acquire)"},
     "sends no confirmation": NO_CONFIRMATION,
     "confirms later": CONFIRMS_LATER | STORED_WRITE | declares("queues", "owed"),
     "releases lazily": RELEASES_LAZILY,
@@ -199,7 +201,7 @@ UNCLEAR = {
     "changed 'row' for a write that arrived too late": field("row", None, "client", "client"),
     "may have skipped it": field("value", accepted="42") | NO_FENCING,
     "together or out of order": CONFIRMS_LATER,
-    "in a step that names no write": CONFIRMS_LATER | {":]).send(client, Written())": ":])"},
+    "does not show which write it applies": CONFIRMS_LATER | {":]).send(client, Written())": ":])"},
     "neither Written nor Refused": NO_FENCING | {"Written())": "Granted(write.token))"},
     "sent a message to another node": {"client, Written())": "['C1', 'C2'], Written())"},
     "neither in stored_write, nor queued": field("stored_write") | NO_FENCING,
@@ -215,6 +217,10 @@ UNCLEAR = {
         "self.send('S', write)": "self.send('S', Release(write.token))",
         "client, Written())": "['C1', 'C2'], Written())",
     },
+    "took Acquire for a success": OTHER_REPLY | {"@on(Written)": "@on(Written, Acquire)"},
+    "changed 'is_deleted'": field("is_deleted", False, refused="True"),
+    "set stored_write to None": field("stored_write", None, THE_WRITE, "None"),
+    "several storages": STORED_WRITE | {'"S": self.storage_class()': '"S": Storage(), "B": Storage()'},
     "sent Release to L": TELLS_THE_SERVICE | STORED_WRITE,
     "Storage.write accepted a write that arrived too late": REPLIES_WITH_STATUS,
     "without Granted": NO_FENCING | {"client, Granted(": "client, Release(", "@on(Granted)": "@on(Release)"},
