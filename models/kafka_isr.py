@@ -175,7 +175,7 @@ class Broker(Node):
 
     @on(LeaderAndIsr)
     def obey(self, message: LeaderAndIsr) -> Steps:
-        if message.epoch <= self.epoch and self.leader is not None:
+        if self.is_stale(message.epoch):
             return None
         changed = evolve(
             self, epoch=message.epoch, leader=message.leader, isr=message.isr, ends=Map(), is_fetching=False
@@ -183,6 +183,10 @@ class Broker(Node):
         if message.leader == self.id:
             return changed.become(is_truncating=False).named("lead")
         return changed.truncated().named("follow")
+
+    def is_stale(self, epoch: int) -> bool:
+        """Return whether to ignore an announcement. After a restart, that of the epoch on disk restores the role."""
+        return epoch < self.epoch or (epoch == self.epoch and self.leader is not None)
 
     def truncated(self) -> Step:
         """Return the step that makes it a follower, which first finds where the logs diverge."""
@@ -460,3 +464,17 @@ class PendingNotCounted(KafkaIsr):
 
     variant = "pending-not-counted"
     broker_class = Early
+
+
+class Credulous(Broker):
+    """Obeys any announcement while it knows no leader."""
+
+    def is_stale(self, epoch: int) -> bool:
+        return epoch <= self.epoch and self.leader is not None
+
+
+class OldEpochAfterRestart(KafkaIsr):
+    """Wrong: a restarted broker obeys an announcement older than the epoch on its disk (2 crashes, 2 restarts)."""
+
+    variant = "old-epoch-after-restart"
+    broker_class = Credulous

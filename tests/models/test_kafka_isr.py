@@ -31,6 +31,7 @@ def test_nothing_that_was_acknowledged_is_lost_and_logs_agree():
         ("unclean-election", 9, TWICE),
         ("leader-acknowledges", 4, {"crashes": at_most(1, "broker")}),
         ("pending-not-counted", 13, TWICE),
+        ("old-epoch-after-restart", 15, TWICE | {"restarts": 2}),
     ],
 )
 def test_a_variant_loses_an_acknowledged_record(variant, length, faults):
@@ -50,6 +51,13 @@ def test_repeated_messages_do_no_harm(faults):
 @pytest.mark.parametrize("faults", [{"losses": 1, "crashes": 1}, {"partitions": 1, "heals": 0}], ids=str)
 def test_the_default_promises_need_no_reliable_network(faults):
     assert_holds(KafkaIsr(records=1), **faults)
+
+
+@pytest.mark.parametrize(("epoch", "leader"), [(2, None), (3, "B1"), (4, "B1")])
+def test_a_restarted_broker_ignores_an_epoch_older_than_that_on_its_disk(epoch, leader):
+    restarted = System(KafkaIsr()).start["B2"].become(epoch=3, leader=None).state
+    step = restarted.obey(kafka_isr.LeaderAndIsr(epoch, "B1", frozenset({"B1"})))
+    assert (step.state if step else restarted).leader == leader
 
 
 def test_records_are_appended_only_at_their_offset():

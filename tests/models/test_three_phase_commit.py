@@ -156,6 +156,16 @@ def test_3pc_asks_again_after_a_lost_inquiry():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("participants", "faults"),
+    [(2, {"losses": 1, "crashes": 1, "restarts": 1}), (3, {"crashes": 2, "restarts": 2})],
+    ids=str,
+)
+def test_asking_again_after_a_restart_keeps_agreement(participants, faults):
+    assert_holds(ThreePhaseCommit(participants), agreement, **faults)
+
+
+@pytest.mark.slow
 def test_3pc_survives_a_lost_message_but_not_two():
     """One loss is harmless, although outside the assumptions: a node that missed a message asks its peers."""
     assert_holds(ThreePhaseCommit(2), ALL, losses=1)
