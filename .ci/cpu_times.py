@@ -54,6 +54,8 @@ class Recorder:
         self._file = file
         self._clock = ProcessTreeClock()
         self._milliseconds: Counter[str] = Counter()
+        self._campaign: set[str] = set()
+        self._skipped: set[str] = set()
 
     def pytest_collection_finish(self) -> None:
         """Charge the collection to no test."""
@@ -70,14 +72,23 @@ class Recorder:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         """Collect the time of a test."""
         self._milliseconds[report.nodeid] += round(1000 * getattr(report, "cpu_seconds", 0))
+        if "campaign" in report.keywords:
+            self._campaign.add(report.nodeid)
+        if report.skipped:
+            self._skipped.add(report.nodeid)
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        """Save the times, the longest first."""
+        """Save the times of the tests that ran, the longest first."""
         if hasattr(session.config, "workerinput"):
             return
         self._file.parent.mkdir(parents=True, exist_ok=True)
+        rows = [
+            (test, int(test in self._campaign), milliseconds)
+            for test, milliseconds in self._milliseconds.most_common()
+            if test not in self._skipped
+        ]
         with self._file.open("w", encoding="utf-8", newline="") as file:
-            csv.writer(file).writerows([("test", "cpu_milliseconds"), *self._milliseconds.most_common()])
+            csv.writer(file).writerows([("test", "campaign", "cpu_milliseconds"), *rows])
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

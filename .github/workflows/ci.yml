@@ -23,6 +23,7 @@ jobs:
           - install oracle_tests sanitizers
           - install live_tests
           - install other_tests
+          - install plain_checks
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:

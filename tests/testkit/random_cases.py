@@ -1,4 +1,4 @@
-"""Tests on reproducible random cases: a few in the quick run, and many in the daily campaign."""
+"""Tests on reproducible random cases: a few in the quick run, and many in the campaign."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hypothesis.internal.conjecture import providers
 from hypothesis.strategies import SearchStrategy
 
 CAMPAIGN = (pytest.mark.slow, pytest.mark.campaign)
-"""The marks of cases that only ``.ci/run campaigns`` runs. Leave a sample of each test without them."""
+"""The marks of cases that ``.ci/run all`` leaves to the campaign. Leave a sample of each test without them."""
 
 
 def mark_unsampled_cases(items: list[pytest.Item]) -> None:
