@@ -6,6 +6,7 @@ Start with ``procedure.py``. Each module imports only those before it:
 - ``audited_search.py``: one search and its audit.
 - ``weakening.py``: the safeguards after it.
 - ``numbered_search.py``: the second search, if numbered traffic starves a timer.
+- ``overdue_search.py``: the second search, if the loop of a counterexample starves a timer.
 - ``procedure.py``: their order.
 """
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
@@ -12,12 +12,12 @@ from attrs import evolve
 from everyway.explorer.check import Check
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.engine import UNLIMITED, Allowance, Search_co, SearchEngine
-from everyway.explorer.growth.pile_up import may_pile_up
 from everyway.explorer.portfolio.routes import explicit_engine
 from everyway.explorer.safeguards.stalls.held_timers import find_waiting_timers
 from everyway.explorer.safeguards.stalls.numbered_traffic import (
     promises_to_repeat,
 )
+from everyway.invariants.machinery.property import Property
 from everyway.language.semantics.shapes import GrowingFields
 from everyway.language.system import System
 
@@ -29,6 +29,7 @@ from .audited_search import (
 )
 from .decision import Decision
 from .numbered_search import combine_searches, decide_with_numbered_cycles
+from .overdue_search import decide_with_overdue_timers, starved_timers
 from .weakening import (
     apply_safeguards,
     follow_beyond_boundary,
@@ -54,6 +55,7 @@ def decide(
 
     A counterexample or a witness that needs a withheld copy leaves its promise undecided (``safeguards/copies/``).
     If numbered traffic starves a late timer, the search is repeated with its timeouts (``stalls/numbered_traffic.py``).
+    So it is if the loop of a counterexample starves one (``overdue_search.py``).
 
     Args:
         check: the system, properties and search options.
@@ -63,7 +65,7 @@ def decide(
         starts: the initial states of the engine, if they differ from those of the system.
         finds_growth: whether to look for ``Decision.growth``, before the audit uses the remaining time.
         is_engine_metered: whether the engine counts the look-ahead of late timeouts against ``allowance.max_work``. It
-            then also runs the search with numbered cycles, which otherwise runs in this process and is not saved.
+            then also runs the repeated searches, which otherwise run in this process and are not saved.
 
     Raises ``ModelError`` if the model is impure, or breaks another rule of the language.
     """
@@ -71,9 +73,34 @@ def decide(
         search_and_audit,
         engine=engine,
         audit_extent=audit_extent,
-        starts=list(starts) if starts is not None and may_pile_up(check) else starts,
+        starts=list(starts) if starts is not None and isinstance(check.system, System) else starts,
         finds_growth=finds_growth,
     )
+    began = time.monotonic() - allowance.spent_seconds
+    first = _decide_once(check, search, allowance, is_engine_metered=is_engine_metered)
+    if not isinstance(check.system, System) or first.audit.difference:
+        return first
+    if not (starved := starved_timers(check.system, first.verdicts)):
+        return first
+
+    def search_again(system: System, promises: Sequence[Property]) -> Decision[Search_co]:
+        # Neither reduction is known to preserve the loops in which timers are overdue.
+        again = evolve(check, system=system, properties=promises, symmetry=False, reduce=False, spill=None)
+        again = evolve(again, stop_when_decided=True)
+        if check.search == "walks":
+            again = evolve(again, search="bfs", limits=evolve(check.limits, max_depth=None))
+        explicit: Any = explicit_engine(check)
+        repeat = search if is_engine_metered else partial(search, engine=explicit)
+        rest = evolve(allowance, spent_seconds=time.monotonic() - began)
+        return _decide_once(again, repeat, rest, is_engine_metered=is_engine_metered)
+
+    return decide_with_overdue_timers(first, check.system, starved, search_again)
+
+
+def _decide_once(
+    check: Check, search: Callable[..., Decision[Search_co]], allowance: Allowance, *, is_engine_metered: bool
+) -> Decision[Search_co]:
+    """Run ``search_and_audit`` with its safeguards, and again with the timeouts of numbered cycles if needed."""
     began = time.monotonic() - allowance.spent_seconds
     first = with_recorded_rules(partial(search_with_cap_if_needed, search), check, allowance)
     system = check.system

@@ -62,7 +62,6 @@ class WaitGraph:
         start = next(system.initial())
         self._activities = [BottomComponent.of([start], [actions[label]]) for label in used.tolist()]
         self._has_timeout = self._union(states for block in blocks for states in block.firing.values())
-        self._leads_to_timeout = self.reaching(self._has_timeout)
 
     def runs(self, timeout: HeldTimeout) -> Mask:
         """Return in which states a timer runs."""
@@ -73,12 +72,10 @@ class WaitGraph:
         is_end = self._union(block.firing[timeout] for block in self._blocks if timeout in block.firing)
         is_at_rest = self.is_expanded & ~mask_of(self.sources, self._count)
         is_end |= (is_at_rest | self._has_timeout) & ~self.runs(timeout)
-        # In a retry cycle, a mere reply resets a timer. In a livelock only a sign of life does, and no timer of code.
-        is_end |= self._leads_to_timeout & self._enabling(map(timeout.is_reset_in, self._activities))
-        if (node := timeout.timer.node) not in self._system.clocked:
-            is_end |= self._enabling(
-                activity.is_heard(node, timeout.awaited, timeout.touched) for activity in self._activities
-            )
+        is_reset = self._enabling(map(timeout.is_reset_in, self._activities))
+        if timeout.timer.node in self._system.clocked:  # only a retry cycle resets a timer of code
+            is_reset &= self.reaching(self._has_timeout)
+        is_end |= is_reset
         if knows_cycles:
             is_end |= ~self.reaching(~self.is_expanded)
         return self.reaching(is_end)

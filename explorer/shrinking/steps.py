@@ -10,7 +10,7 @@ from attrs import evolve
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action, is_fault
-from everyway.language.semantics.runs import ignored_fields, trigger_of
+from everyway.language.semantics.runs import has_overdue_timeout, ignored_fields, trigger_of
 from everyway.language.transition_system import TransitionSystem
 
 from .replayer import Replayer
@@ -45,8 +45,11 @@ def shrink_path(
         path: a counterexample. For a temporal property, ``ViolationTest.find_loop`` finds the loop of the result.
         should_stop: if it returns true, the smallest counterexample so far is returned.
     """
-    if ignored_fields(visit.action for visit in path):
-        return path  # another run would have its timeouts in numbered cycles that were not confirmed
+    actions = [visit.action for visit in path]
+    if ignored_fields(actions) or has_overdue_timeout(actions):
+        return (
+            path  # the timeouts of another run would not be confirmed, or would each need a long look-ahead
+        )
     replayer = Replayer(system, prop, system, path)
     fruitless_steps = 0
 

@@ -13,6 +13,7 @@ from everyway.invariants.machinery.state_constraint import unless_at_a_bound
 from everyway.language.action import is_fault, is_repair
 from everyway.language.boundary import boundary_of
 from everyway.language.fairness import fairness_classes
+from everyway.language.semantics.runs import starved_timer
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World, is_progress
 
@@ -110,6 +111,7 @@ class ViolationTest:
                 closes_loop(system, self._property, run, loop)
                 and not lasso_satisfies(unless_at_a_bound(self._property.formula, system), run, loop)
                 and not unfairness(system, run, loop, fairness_classes(system))
+                and starved_timer(system, run[loop + 1 :]) is None
             ):
                 return loop
         return None

@@ -199,9 +199,9 @@ def test_in_a_cycle_of_waiting_nodes_any_may_time_out_first():
     assert fired(system, start(system)) == ["A", "B"]
 
 
-def test_a_cycle_of_waiting_nodes_waits_for_a_node_outside_it():
+def test_a_cycle_of_waiting_nodes_does_not_wait_for_an_unrelated_node():
     system = room(A=Waiting(("B",)), B=Waiting(("A",)), C=Waiting())
-    assert fired(system, start(system)) == ["C"]
+    assert fired(system, start(system)) == ["A", "B", "C"]
 
 
 def test_nobody_waits_for_a_node_that_is_down():

@@ -202,10 +202,29 @@ def test_a_timeout_whose_message_may_be_dropped_holds_no_other(restarts, run, ex
     assert expiring(automata(*nodes, crashes=1, restarts=restarts), run) == expected
 
 
-@pytest.mark.parametrize(("awaited", "expected"), [("D", "ABD"), ("", "AB")])
-def test_such_a_timeout_still_closes_a_cycle_of_waiting_nodes(awaited, expected):
+@pytest.mark.parametrize("awaited", ["D", ""])
+def test_such_a_timeout_closes_no_cycle_of_waiting_nodes(awaited):
     nodes = awaiting(awaited, (0, "timeout", 0, "C!x")), awaiting("A", GIVES_UP), [], awaiting("B", GIVES_UP)
-    assert expiring(automata(*nodes, crashes=1, restarts=1), "C crash") == expected
+    assert expiring(automata(*nodes, crashes=1, restarts=1), "C crash") == "AB"
+
+
+@pytest.mark.parametrize(
+    ("awaited", "retrying", "expected"),
+    [
+        (("A", "A", ""), "", "AC"),
+        (("B", "A", "B"), "", "AB"),
+        (("B", "C", "A"), "", "ABC"),
+        (("B", "C", "A"), "A", "AC"),
+        (("B", "C", "A"), "ABC", "ABC"),
+    ],
+    ids=["itself", "outside a cycle", "a cycle", "a cycle through a retry", "a ring of retries"],
+)
+def test_the_order_of_timers_that_await_each_other(awaited, retrying, expected):
+    nodes = [
+        awaiting(others, (0, "timeout", 0, "D!x") if name in retrying else GIVES_UP)
+        for name, others in zip("ABC", awaited, strict=True)
+    ]
+    assert expiring(automata(*nodes, []), "") == expected
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ are therefore a little shorter than in models where only participants decide and
 import pytest
 from explored import after, outcome, shortest, states, system, verdict
 
-from everyway import Outcome, always, at_most, check, possible
+from everyway import Outcome, always, at_most, check, possible, timeout
 from everyway.invariants.atomic_commit import (
     Decision,
     Vote,
@@ -20,6 +20,7 @@ from everyway.invariants.atomic_commit import (
     promises,
     recovery,
 )
+from everyway.models import three_phase_commit
 from everyway.models.three_phase_commit import (
     AsNoted,
     AsNotedAbort,
@@ -163,6 +164,30 @@ def test_3pc_asks_again_after_a_lost_inquiry():
 )
 def test_asking_again_after_a_restart_keeps_agreement(participants, faults):
     assert_holds(ThreePhaseCommit(participants), agreement, **faults)
+
+
+class AwaitingCoordinator(three_phase_commit.Coordinator):
+    @timeout(awaiting="participants")
+    def ask_again(self):
+        return super().ask_again()
+
+
+class AwaitingSurvivor(three_phase_commit.Survivor):
+    @timeout(awaiting=lambda self: self.others | {self.coordinator})
+    def ask_again(self):
+        return super().ask_again()
+
+
+class AwaitingRetries(ThreePhaseCommit):
+    coordinator_class = AwaitingCoordinator
+
+    def participant(self):
+        return AwaitingSurvivor(coordinator="C", heirs=self.names)
+
+
+@pytest.mark.slow
+def test_retries_that_name_whom_they_await_keep_agreement():
+    assert_holds(AwaitingRetries(3), agreement, crashes=2, restarts=2)
 
 
 @pytest.mark.slow

@@ -153,9 +153,7 @@ class Definition:
             return True
         for action, _ in self.steps[state]:
             is_awaited = action.node == timer.node and action.envelope and action.envelope.sender in awaited
-            if is_awaited and (
-                action.is_sign_of_life or (action.is_mere_reply and any(map(self.fired, future)))
-            ):
+            if is_awaited and action.is_sign_of_life:
                 return True
         return all(self.is_within(after) for later in future for _, after in self.steps[later])
 

@@ -15,6 +15,7 @@ from everyway.language.world import Timer
 from .adapter import Origin, UnsupportedError
 from .events import DiagramEvent, EventGroup, Events
 from .mdd import Relation, StateSet
+from .timeouts import Wait, wait_of
 
 MAX_DUE_SETS = 256
 """With n nodes that wait at once there are up to 2**n sets of due timers, and each needs its own events."""
@@ -27,21 +28,21 @@ class TimeoutGroups:
         self._events, self._model, self._manager = events, events.model, events.manager
         self._recorded: dict[Timer, Relation] = {}
 
-    def of(self, reached: StateSet, allowed: Mapping[int, StateSet]) -> Iterator[EventGroup]:
-        """Yield the groups, given for each ``Branch.awaits`` the states in which such a timeout may fire first.
+    def of(self, reached: StateSet, allowed: Mapping[Wait, StateSet]) -> Iterator[EventGroup]:
+        """Yield the groups, given for each wait the states in which such a timeout may fire first.
 
         Raises ``PartsChangedError`` when the due timers first need a level.
         """
-        events: dict[tuple[Timer, int], list[DiagramEvent]] = defaultdict(list)
+        events: dict[tuple[Timer, Wait], list[DiagramEvent]] = defaultdict(list)
         for event in self._events.by_origin[Origin.LATE]:
-            events[timer_of(event.action), event.branch.awaits].append(event)
+            events[timer_of(event.action), wait_of(event)].append(event)
         empty = self._manager.empty
         firing: dict[Timer, StateSet] = defaultdict(lambda: empty)
-        for (timer, awaits), some in events.items():
-            firing[timer] |= allowed.get(awaits, empty).enabling(self._events.relation(some))
+        for (timer, wait), some in events.items():
+            firing[timer] |= allowed.get(wait, empty).enabling(self._events.relation(some))
         classes = self._partition(firing)
-        for (timer, awaits), some in events.items():
-            first = allowed.get(awaits, empty)
+        for (timer, wait), some in events.items():
+            first = allowed.get(wait, empty)
             for timers, states in classes.items():
                 if timer in timers and (sources := states & first):
                     due = self._model.number_of_due(timers, timer.node)

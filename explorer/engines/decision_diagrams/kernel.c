@@ -34,7 +34,7 @@ typedef uint64_t u64;
 
 enum Request { APPLY, EXPAND, POLL };
 enum Learned { EVENTS, PROBES };
-enum Change { IGNORED, COUNTS, FORBIDDEN };
+enum Change { IGNORED, COUNTS };
 enum Tag { UNION = 1, INTERSECTION, DIFFERENCE, IMAGE, FIRE, SATURATE, PREIMAGE, FIRE_BACK, SATURATE_BACK, DISABLED,
            SATISFIABLE, PROBED, MERGE };
 
@@ -663,7 +663,7 @@ static u32 preimage(Manager *m, enum Tag tag, u32 within, u32 target, u32 level,
 }
 
 /* Return the states that have no step. `mode` is twice the number of m->changes, plus 1 while the step has yet to change
-   a level that COUNTS. It must never change a FORBIDDEN one.
+   a level that COUNTS.
 
    Each arc filters what the earlier ones have left, which is soon little or nothing. */
 static u32 disabled(Manager *m, u32 node, u32 level, u32 relation, u32 mode) {
@@ -677,7 +677,7 @@ static u32 disabled(Manager *m, u32 node, u32 level, u32 relation, u32 mode) {
     FOR_ARCS(relation, level, value, {
       if (!*rest) break;
       enum Change change = to == value ? IGNORED : m->changes[level];
-      if (change != FORBIDDEN) *rest = disabled(m, *rest, level + 1, next, change == COUNTS ? mode & ~1u : mode);
+      *rest = disabled(m, *rest, level + 1, next, change == COUNTS ? mode & ~1u : mode);
     })
     add(m, level, value, *rest);
   }

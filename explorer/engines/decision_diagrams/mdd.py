@@ -48,7 +48,6 @@ class Change(IntEnum):
 
     IGNORED = 0
     COUNTS = 1
-    FORBIDDEN = 2
 
 
 class WorkLimitError(Exception):
@@ -305,7 +304,7 @@ class StateSet:
     def enabling(self, relation: Relation, changes: Sequence[Change] | None = None) -> StateSet:
         """Return those of these states that have a successor.
 
-        With ``changes``, one for each level, the step must change a level that ``COUNTS`` and no ``FORBIDDEN`` one.
+        With ``changes``, one for each level, the step must change a level that ``COUNTS``.
         """
         return self - self.disabling(relation, changes)
 

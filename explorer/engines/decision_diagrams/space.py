@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -10,7 +9,7 @@ from .adapter import ModelAdapter, Origin
 from .due_timeouts import TimeoutGroups
 from .events import DiagramEvent, EventGroup, Events
 from .mdd import Manager, Relation, StateSet, Vector
-from .timeouts import LateTimeouts
+from .timeouts import LateTimeouts, wait_of
 
 
 class Transitions:
@@ -85,10 +84,8 @@ class StateSpace:
     def _group_late_timeouts(self) -> list[EventGroup]:
         if self.model.has_simultaneous_timeouts:
             return list(self._timeout_groups.of(self.reached, self.timeouts.due))
-        late: dict[int, list[DiagramEvent]] = defaultdict(list)
-        for event in self.events.by_origin[Origin.LATE]:
-            late[event.branch.awaits].append(event)
-        return [EventGroup(states, late[awaits]) for awaits, states in self.timeouts.due.items()]
+        late = self.timeouts.events_by_wait()
+        return [EventGroup(states, late[wait]) for wait, states in self.timeouts.due.items()]
 
     def groups(self) -> list[EventGroup]:
         """Return the events that are known. The first group has those that are allowed everywhere."""
@@ -108,7 +105,7 @@ class StateSpace:
             return False
         ordinary = EventGroup(self.reached, self.events.by_origin[Origin.ORDINARY])
         first = [
-            EventGroup(states & timeouts.due.get(events[0].branch.awaits, self.manager.empty), events)
+            EventGroup(states & timeouts.due.get(wait_of(events[0]), self.manager.empty), events)
             for states, events in self._late
             if events
         ]

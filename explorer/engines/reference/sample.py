@@ -20,12 +20,13 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.control.time_limit import TimeLimit
 from everyway.explorer.search import Step
-from everyway.explorer.verdict import Outcome, Verdict, Visit
+from everyway.explorer.verdict import Outcome, Verdict, Visit, timer_starved_by
 from everyway.invariants.machinery.fair_runs import lasso_satisfies, unfairness, violating_ends
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.action import is_fault, is_repair
 from everyway.language.fairness import fairness_classes
 from everyway.language.semantics.livelocks import LookaheadLimitError
+from everyway.language.semantics.runs import starved_timer
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
@@ -118,7 +119,10 @@ class Sample(Exploration):
     def refutation(self, prop: Property) -> Verdict | None:
         """Return a counterexample to a property, or a witness if it is a ``possible``; None if there is none."""
         verdict = self._verdict(self.properties.index(prop), prop)
-        if verdict.outcome is not (Outcome.HOLDS if prop.kind is PropertyKind.POSSIBLE else Outcome.VIOLATED):
+        has_run = verdict.outcome is (
+            Outcome.HOLDS if prop.kind is PropertyKind.POSSIBLE else Outcome.VIOLATED
+        )
+        if not has_run or timer_starved_by(verdict, self.system) is not None:
             return self._violating_walk(prop) if prop.kind is PropertyKind.TEMPORAL else None
         return evolve(verdict, is_shortest=False, why="")
 
@@ -196,8 +200,10 @@ class Sample(Exploration):
         for walk in self._walks:
             for path, loop in self._lassos_in(walk, prop):
                 run = [(visit.action, visit.state) for visit in path]
-                if not lasso_satisfies(prop.formula, run, loop) and not unfairness(
-                    self.system, run, loop, class_of
+                if (
+                    not lasso_satisfies(prop.formula, run, loop)
+                    and not unfairness(self.system, run, loop, class_of)
+                    and starved_timer(self.system, run[loop + 1 :]) is None
                 ):
                     return violated(prop, path, loop, self.system, class_of)
         return None

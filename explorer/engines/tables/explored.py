@@ -77,9 +77,12 @@ class ExploredStates(BoundedSearch):
         return isinstance(self.system, System) and self.system.undeliverable_cap is not None
 
     @property
-    def has_numbered_cycles(self) -> bool:
-        """Whether late timeouts also fire beside numbered traffic."""
-        return isinstance(self.system, System) and self.system.numbered_cycles is not None
+    def has_further_timeouts(self) -> bool:
+        """Whether late timeouts also fire beside numbered traffic, or when they are overdue."""
+        system = self.system
+        return isinstance(system, System) and (
+            system.numbered_cycles is not None or system.fires_overdue_timers
+        )
 
     def _retry_with_wider_rows(self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
         """Return the result of ``work``, repeating it in a wider layout whenever a value does not fit.

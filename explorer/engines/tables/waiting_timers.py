@@ -11,7 +11,6 @@ from collections.abc import Iterator
 import numpy as np
 
 from everyway.explorer.liveness.wait_graph import TimerSteps, WaitGraph
-from everyway.language.semantics.due_timeouts import timer_of
 from everyway.language.semantics.retry_cycles import HeldTimeout
 from everyway.language.world import World
 
@@ -118,11 +117,8 @@ def timer_steps(expander: Expander, states: RowSet, numbers: Numbers) -> TimerSt
 
 def _by_timer(expander: Expander, timeouts: Steps) -> Iterator[tuple[HeldTimeout, Mask]]:
     """Yield each timer of some timeouts, and which of them are its own."""
-    tables, model = expander.tables, expander.model
     moves: defaultdict[HeldTimeout, list[int]] = defaultdict(list)
     for move in np.unique(timeouts.moves).tolist():
-        awaited, listened, touched = tables.awaited[model.moves.items["awaits"][move]]
-        names = frozenset(tables.names[node] for node in awaited | listened)
-        moves[HeldTimeout(timer_of(model.actions[move]), names, touched)].append(move)
+        moves[expander.held_timeout(move)].append(move)
     for timeout, own in moves.items():
         yield timeout, np.isin(timeouts.moves, own)

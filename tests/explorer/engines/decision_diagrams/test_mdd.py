@@ -69,11 +69,9 @@ def test_operations_agree_with_sets(seed, monkeypatch):
         few & many, lambda after: [state for state in many if after in steps[state]]
     )
     assert as_set(b.enabling(relation)) == {state for state in many if steps[state]}
-    changes = [Change.IGNORED, Change.COUNTS, Change.FORBIDDEN, Change.COUNTS]
+    changes = [Change.IGNORED, Change.COUNTS, Change.IGNORED, Change.COUNTS]
     assert as_set(b.enabling(relation, changes)) == {
-        state
-        for state in many
-        if any(one[2] == state[2] and one[1::2] != state[1::2] for one in steps[state])
+        state for state in many if any(one[1::2] != state[1::2] for one in steps[state])
     }
     assert manager.collections > 0
 
