@@ -6,9 +6,9 @@ They must reach the same node states, apart from the limits in ``docs/how-to/tim
 import pytest
 from attrs import evolve, frozen
 from testkit.random_cases import CAMPAIGN
-from waiting_systems import Waiters
+from waiting_systems import NAMES, Wait, Waiter, Waiters
 
-from everyway import Kind, Observer, System, Timing
+from everyway import Kind, Observer, System, Timing, timeout
 from everyway.explorer import Exploration
 from everyway.explorer.engines.timed.search import TimedSearch
 
@@ -53,9 +53,40 @@ class Supervised(Waiters):
         return tuple(others) if name == "C" else ()
 
 
+class PhasedWaiter(Waiter):
+    """Its timer starts anew in each phase, also if it awaits no sender."""
+
+    @timeout(awaiting=lambda self: self.wait and self.wait.awaited, since="history")
+    def expire(self):
+        return super().expire()
+
+
+class WithTtls(Waiters):
+    """Some timers expire whatever messages arrive."""
+
+    def draw_awaited(self, rng, name, others):
+        return rng.choice([(), (name,)])
+
+    def draw_node(self, rng, name):
+        node = super().draw_node(rng, name)
+        return PhasedWaiter(node.waits, node.heeded)
+
+
+class WithRetry(Supervised):
+    """Everybody also awaits R, which awaits them, and keeps sending a note that is ignored."""
+
+    def draw_awaited(self, rng, name, others):
+        return (*super().draw_awaited(rng, name, others), "R")
+
+    def nodes(self):
+        return {**super().nodes(), "R": Waiter((Wait(tuple(NAMES), ("A",), is_retry=True),), frozenset())}
+
+
 TIMEOUTS = {
     Peers: {"waiter": "10..80ms"},
+    WithTtls: {"waiter": "10..80ms"},
     Supervised: {"A": "10..40ms", "B": "10..40ms", "C": "170..210ms"},
+    WithRetry: {"A": "10..40ms", "B": "10..40ms", "C": "170..210ms", "R": "10..300ms"},
 }
 
 
@@ -80,10 +111,16 @@ SEEDS = [pytest.param(seed, marks=pytest.mark.slow if seed < 3 else CAMPAIGN) fo
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.parametrize("kind", [Peers, Supervised])
+@pytest.mark.parametrize("kind", [Peers, WithTtls, Supervised])
 def test_late_timeouts_reach_what_long_timeouts_reach(kind, seed):
     within_limits, _ = reached_with_clocks(kind(seed))
     assert reached_without_clocks(kind(seed)) == within_limits
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_retry_that_awaits_everybody_adds_no_run_that_clocks_exclude(seed):
+    _, with_clocks = reached_with_clocks(WithRetry(seed))
+    assert reached_without_clocks(WithRetry(seed)) <= with_clocks
 
 
 @pytest.mark.slow

@@ -1,0 +1,136 @@
+"""Laws of late timeouts that follow from real clocks, and so do not depend on the rule. No audit runs here.
+
+The states are those of the reference semantics. Every other engine must count as many, and give the same verdicts.
+"""
+
+import random
+
+import pytest
+from testkit.random_cases import CAMPAIGN
+from timer_systems import Actors, Phase, Timer, draw_design, with_phases, with_timers
+
+from everyway import Faults, Kind, Limits, Outcome, System, eventually
+from everyway.explorer import Check, Exploration, explore
+from everyway.explorer.decide import AuditExtent, decide
+from everyway.explorer.portfolio import PORTFOLIO
+
+MAX_STATES = 800
+ENGINES = [{}, {"search": "dfs"}, {"engine": "diagrams"}, {"engine": "reference"}]
+
+pytestmark = pytest.mark.parametrize(
+    "seed", [pytest.param(seed, marks=pytest.mark.slow if seed < 6 else CAMPAIGN) for seed in range(500)]
+)
+
+
+def system_of(design, seed, **settings):
+    return System(Actors(tuple(design.items())), Faults(losses=int(seed % 4 == 3)), **settings)
+
+
+def search(system, engines=ENGINES[:-1]):
+    """Return the states of the reference semantics, after comparing their number with other engines."""
+    expected = Exploration(system, [], limits=Limits(max_states=MAX_STATES)).run()
+    if not expected.is_complete:
+        pytest.skip("too many states")
+    for options in engines:
+        counts = explore(Check(system, [], **options)).statistics
+        assert (counts.states, counts.transitions) == (
+            expected.statistics.states,
+            expected.statistics.transitions,
+        )
+    return expected.states
+
+
+def histories(design, seed, names=None):
+    return {
+        tuple(world[name].history for name in names or design) for world in search(system_of(design, seed))
+    }
+
+
+def verdicts(design, seed):
+    """Return for each node the verdict on "it leaves its first phase"."""
+    system = system_of(design, seed)
+    search(system, engines=())
+    promises = [eventually(lambda world, name=name: bool(world[name].history), name=name) for name in design]
+    found = [
+        decide(Check(system, promises, **options), PORTFOLIO, audit_extent=AuditExtent.NONE).verdicts
+        for options in ENGINES
+        if options.get("engine") != "diagrams"
+    ]
+    assert len({tuple(verdict.outcome for verdict in own) for own in found}) == 1
+    return dict(zip(design, found[0], strict=True))
+
+
+def connected(seed):
+    rng = random.Random(seed)
+    return draw_design(rng, rng.choice(["AB", "ABC", "ABC", "ABCD"]))
+
+
+def unrelated_halves(seed):
+    rng = random.Random(seed)
+    return draw_design(rng, rng.choice(["AB", "AB", "ABC"])), draw_design(rng, "XY")
+
+
+def test_unrelated_nodes_change_no_state(seed):
+    left, right = unrelated_halves(seed)
+    for half in (left, right):
+        assert histories(left | right, seed, half) == histories(half, seed)
+
+
+def test_unrelated_nodes_hide_no_bug_and_break_no_promise(seed):
+    left, right = unrelated_halves(seed)
+    together = verdicts(left | right, seed)
+    alone = verdicts(left, seed) | verdicts(right, seed)
+    assert {name: one.outcome for name, one in together.items()} == {
+        name: one.outcome for name, one in alone.items()
+    }
+
+
+def test_awaiting_itself_is_a_plain_timer_at_a_node_that_receives_nothing(seed):
+    def avoid_a(timer):
+        to = timer.to.replace("A", "")
+        return timer._replace(to=to, is_retry=timer.is_retry and bool(to))
+
+    def ignore_a(phase):
+        return phase._replace(
+            polls=phase.polls.replace("A", ""), replies_to=phase.replies_to.replace("A", "")
+        )
+
+    design = with_phases(with_timers(connected(seed), avoid_a), ignore_a)
+    own, plain = (
+        with_timers(design, lambda timer, n=names: timer._replace(awaits=n), "A") for names in ("A", "")
+    )
+    assert histories(own, seed) == histories(plain, seed)
+
+
+def test_a_mere_reply_is_as_good_as_no_reply(seed):
+    def polled_by_p(phase):
+        first = phase.first or Timer("", "", is_retry=False)
+        return phase._replace(
+            first=first._replace(awaits=first.awaits + "P"), replies_to=phase.replies_to + "P"
+        )
+
+    rng = random.Random(seed)
+    design = with_phases(draw_design(rng, rng.choice(["AB", "ABC"])), polled_by_p, "A")
+    design["P"] = (Phase(Timer("", "A", is_retry=True)),)
+    silent = with_phases(design, lambda phase: phase._replace(replies_to=""))
+    assert histories(design, seed) == histories(silent, seed)
+
+
+def test_no_timer_starves_in_the_loop_of_a_violation(seed):
+    design = connected(seed)
+    for verdict in verdicts(design, seed).values():
+        assert verdict.outcome is not Outcome.UNKNOWN
+        loop = verdict.path[verdict.loop :] if verdict.outcome is Outcome.VIOLATED else ()
+        for name in design if loop else ():
+            own = [visit.action for visit in loop[1:] if visit.action.node == name]
+            fired = {action.handler for action in own if action.kind is Kind.TIMEOUT}
+            heard = {action.envelope.sender for action in own if action.is_sign_of_life}
+            phase = loop[0].state[name].phase  # histories only grow, so a loop stays in one phase
+            for handler, timer in (("first", phase.first), ("second", phase.second)):
+                assert not timer or handler in fired or heard & set(timer.awaits or design), (name, handler)
+
+
+def test_the_tables_find_the_overdue_timers_of_the_reference(seed):
+    design = with_phases(connected(seed), lambda phase: phase._replace(polls="B", may_leave=True), "A")
+    plain = search(system_of(design, seed), engines=())
+    assert set(plain) <= set(search(system_of(design, seed, fires_overdue_timers=True), ENGINES[:2]))
