@@ -41,6 +41,10 @@ class Message:
         _ = cls.__attrs_attrs__
         return super().__new__(cls)
 
+    def __hash__(self) -> int:
+        # Only classes without fields inherit this. With one hash for all, states that differ in them would collide.
+        return hash(type(self).__name__)
+
     def __str__(self) -> str:
         # Stored schedules contain this text, so it must not change.
         words = [hyphenated(type(self).__name__)]
