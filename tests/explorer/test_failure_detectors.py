@@ -1,0 +1,62 @@
+"""Checks of nodes that watch each other: what a pass under partitions says, and how much work the audit does."""
+
+import pytest
+from testkit.automata import REPLY, Automaton, X, Y
+
+from everyway import Outcome, Protocol, always, check
+from everyway.language.semantics import timeout_steps
+
+NAMES = "ABC"
+one_primary = always(lambda world: sum(node.phase for node in world.live()) <= 1, name="one primary")
+
+
+class Failover(Protocol):
+    def nodes(self):
+        return {"A": Automaton(phase=1), "B": Automaton(((0, "suspicion", 1),))}
+
+
+class Mesh(Protocol):
+    """Each node probes the others, and gives up on its left neighbour if that is silent."""
+
+    def nodes(self):
+        return {name: self.peer(name, NAMES[position - 1]) for position, name in enumerate(NAMES)}
+
+    def peer(self, name, left):
+        right = next(other for other in NAMES if other not in (name, left))
+        probes = (0, "choice", 0, f"{left}!x", f"{right}!z")
+        replies = (0, "x", REPLY, f"{right}!y"), (0, "z", REPLY, f"{left}!y")
+        return Automaton((probes, *replies, (0, "y", 0), (0, "timeout", 1)), (left,))
+
+
+@pytest.mark.parametrize(
+    ("faults", "outcome", "is_stated"),
+    [
+        ({"partitions": 1}, Outcome.HOLDS, True),
+        ({"cuts": 1}, Outcome.HOLDS, True),
+        ({"crashes": 1}, Outcome.HOLDS, False),
+        ({"partitions": 1, "suspicions": 1}, Outcome.VIOLATED, False),
+    ],
+    ids=str,
+)
+def test_a_pass_under_partitions_says_that_they_cause_no_suspicion(faults, outcome, is_stated):
+    report = check(Failover(), one_primary, **faults)
+    assert report.outcome is outcome
+    assert any("--suspicions 1" in finding.text for finding in report.assumptions) is is_stated
+
+
+@pytest.mark.slow
+def test_the_audit_searches_for_resets_in_fewer_worlds_than_the_model_has(monkeypatch):
+    original, worlds = timeout_steps.node_outcomes, []
+
+    def counted(system, world):
+        worlds.append(world)
+        return original(system, world)
+
+    monkeypatch.setattr(timeout_steps, "node_outcomes", counted)
+    report = check(Mesh(), one_primary, crashes=0)
+    assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 4_096)
+    assert 0 < len(worlds) < 4_096
+
+
+def test_messages_without_fields_have_different_hashes():
+    assert hash(X()) != hash(Y())
