@@ -16,7 +16,17 @@ from typing import Any, ClassVar, ParamSpec, TypeVar
 import attrs
 
 from everyway.inspection.classes import with_subclasses
-from everyway.language import NodeId, Parameter, Protocol, World
+from everyway.language import (
+    Envelope,
+    Event,
+    Message,
+    ModelError,
+    NodeId,
+    Observer,
+    Parameter,
+    Protocol,
+    World,
+)
 from everyway.support.deprecation import Call, warn, with_old_arguments
 
 P = ParamSpec("P")
@@ -45,6 +55,8 @@ def attach_former_names(name: str, module: ModuleType) -> None:
         _attach_former_variant(module)
     elif name == "cap_policies":
         _accept_replicas(module)
+    elif name == "lease_lock":
+        vars(module)["LeaseExpiry"] = LeaseExpiry
 
 
 def _attach_former_variant(acid: Any) -> None:
@@ -252,3 +264,85 @@ def told(nodes: Iterable[NodeId]) -> str:
 def told_pieces(pieces: Iterable[Iterable[NodeId]]) -> str:
     """Return the sides of a partition as text."""
     return " | ".join(sorted(" ".join(sorted(piece)) for piece in pieces))
+
+
+# The observers and helpers of lease-lock in release 0.13.
+
+
+@_formerly("lease_lock.lease_has_expired", "read the service's has_expired")
+def lease_has_expired(service: Any, world: World) -> bool:
+    """Return whether the service still has a holder whose lease has expired."""
+    return bool(getattr(service, "has_expired", False))
+
+
+@_formerly("lease_lock.names_current_lease", "compare the tokens")
+def names_current_lease(message: Message, service: Any) -> bool:
+    """Return whether a message has the current token."""
+    return bool(getattr(message, "token", None) == service.token)
+
+
+@_formerly("lease_lock.is_release_by_holder", "compare the sender and the token with those of the lease")
+def is_release_by_holder(envelope: Envelope, service: Any, world: World) -> bool:
+    """Return whether a message is from the holder, and names no other lease."""
+    token = getattr(envelope.message, "token", service.token)
+    return (envelope.sender, token) == (service.holder, service.token)
+
+
+@attrs.frozen
+class LeaseExpiry(Observer):
+    """Deprecated: no promise reads this observer, so it records nothing."""
+
+    __module__ = "everyway.models.lease_lock"
+    is_possible: bool = False
+
+    def observe(self, event: Event) -> LeaseExpiry:
+        return self
+
+
+@attrs.frozen
+class WriteOrder(Observer):
+    """The base of ``InOrder`` in a copy of 0.13's ``lease_lock.py``, which names its own classes in attributes.
+
+    It judges writes as today's ``lease_lock.InOrder`` does.
+    """
+
+    is_stale_refused: ClassVar[bool] = False
+    granted: tuple[tuple[NodeId, int], ...] = ()
+    newest: int = -1
+    stale: NodeId | None = None
+
+    def observe(self: Any, event: Event) -> Any:
+        for one in event.action.sent:
+            if (
+                isinstance(one.message, self.grant_class)
+                and self._key(one.to, one.message) not in self.granted
+            ):
+                return attrs.evolve(self, granted=(*self.granted, self._key(one.to, one.message)))
+        write = self._applied_write(event) if isinstance(event.after, self.storage_class) else None
+        if write is None:
+            return self
+        if write in self.granted[max(self.newest, 0) :]:
+            return attrs.evolve(self, newest=self.granted.index(write))
+        return attrs.evolve(self, stale=write[0])
+
+    def _key(self: Any, client: NodeId, message: Message) -> tuple[NodeId, Any]:
+        return client, getattr(message, self.number_field, None)
+
+    def _applied_write(self: Any, event: Event) -> Any:
+        if hasattr(event.after, "stored_write") or not isinstance(event.message, self.write_class):
+            return getattr(event.after, "stored_write", None)
+        confirmed = [one.to for one in event.action.sent if isinstance(one.message, self.confirmation_class)]
+        return self._key(confirmed[0], event.message) if confirmed else None
+
+    def places_of(self, client: NodeId) -> list[int]:
+        """Return the indexes of a client's grants."""
+        return [index for index, (holder, _) in enumerate(self.granted) if holder == client]
+
+    def refuse_doubt(self: Any, world: World) -> None:
+        """Raise ``ModelError`` if a client's write has succeeded, although this observer has seen none."""
+        has_data = any(hasattr(storage, "stored_write") for storage in world.nodes(self.storage_class))
+        if self.newest < 0 and not has_data and any(map(self.has_succeeded, world.nodes(self.client_class))):
+            raise ModelError(
+                "cannot tell when the storage applies a write.\n"
+                "Copy lease_lock.py again, and set stored_write to (client, token) where your edit applies one."
+            )

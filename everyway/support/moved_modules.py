@@ -74,6 +74,7 @@ ALIASES = {
     f"everyway.invariants.{module}": f"everyway.invariants.machinery.{module}"
     for module in ("property", "refinement", "temporal")
 } | {
+    "everyway.invariants.machinery.write_order": "everyway.models.deprecated",
     "everyway.models.catalogue": "everyway.support.catalogue",
     "everyway.models.claims": "everyway.claims",
     "everyway.counterexamples.render": "everyway.counterexamples.drawing.render",
