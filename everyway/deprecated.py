@@ -3,7 +3,8 @@
 Each warning names the replacement. This module has those of reports. The others are defined in their packages:
 ``explorer/deprecated.py``, ``told`` in ``proofs/language/``, and a few in
 ``counterexamples/trace.py`` and ``counterexamples/terminal.py``. ``Protocol.has_room`` and ``Action.told_unsent`` are
-in ``language/``. Former paths of modules are in ``support/moved_modules.py``.
+in ``language/``. Those of the library are in ``models/deprecated.py``, and former paths of modules in
+``support/moved_modules.py``.
 """
 
 from __future__ import annotations

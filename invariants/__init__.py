@@ -5,7 +5,9 @@ Each module in ``MODULES`` is one problem, and ``consistency/`` has the consiste
 exports its public names.
 """
 
-from .machinery.needs import Attribute, Observed, needs
+from .machinery.attribute_fields import durable_fields
+from .machinery.cold_restart import can_recover
+from .machinery.needs import NODE_DOWN, PARTITIONED, Attribute, Excuse, Observed, ScopeNote, needs, vacuous_if
 from .machinery.property import (
     Broken,
     Property,
@@ -19,8 +21,10 @@ from .machinery.property import (
     recoverable,
 )
 from .machinery.refinement import implements
+from .machinery.sufficient_condition import true_if
 from .machinery.temporal import (
     always_eventually,
+    both,
     eventually,
     eventually_always,
     leads_to,
@@ -40,14 +44,21 @@ MODULES = {
 """The modules that ``--invariant`` can apply as a whole, with their lines in ``everyway list``."""
 
 __all__ = [
+    "NODE_DOWN",
+    "PARTITIONED",
     "Attribute",
     "Broken",
+    "Excuse",
     "Observed",
     "Property",
     "PropertyKind",
+    "ScopeNote",
     "always",
     "always_eventually",
+    "both",
     "broken",
+    "can_recover",
+    "durable_fields",
     "eventually",
     "eventually_always",
     "every_step",
@@ -60,5 +71,7 @@ __all__ = [
     "possible",
     "recoverable",
     "stabilises",
+    "true_if",
     "until",
+    "vacuous_if",
 ]

@@ -23,14 +23,14 @@ from everyway.invariants import Property, always, broken, leads_to, possible
 from everyway.invariants.consistency import (
     Call,
     Gone,
+    Happening,
     Invoked,
     Linearizability,
     Register,
     Returned,
+    has_pending_call,
     is_linearizable,
 )
-from everyway.invariants.consistency.history import Happening
-from everyway.invariants.consistency.observers import has_pending_call
 from everyway.language import (
     LATER,
     Event,

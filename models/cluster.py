@@ -20,14 +20,16 @@ from attrs import Factory, evolve, field, frozen
 
 from everyway.invariants import (
     Broken,
+    Excuse,
+    Observed,
     Property,
     always,
     broken,
     eventually_always,
+    needs,
     possible,
 )
 from everyway.invariants.consistency import EverSeen
-from everyway.invariants.machinery.needs import Excuse, Observed, needs
 from everyway.language import (
     REMOVED,
     Event,

@@ -18,8 +18,17 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, always, broken, possible, recoverable, replicated_log
-from everyway.invariants.machinery.needs import Excuse, ScopeNote, needs
+from everyway.invariants import (
+    Excuse,
+    Property,
+    ScopeNote,
+    always,
+    broken,
+    needs,
+    possible,
+    recoverable,
+    replicated_log,
+)
 from everyway.language import (
     LATER,
     Event,

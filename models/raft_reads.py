@@ -14,8 +14,7 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, always, broken, possible, recoverable
-from everyway.invariants.machinery.needs import ScopeNote, needs
+from everyway.invariants import Property, ScopeNote, always, broken, needs, possible, recoverable
 from everyway.language import (
     Event,
     Message,

@@ -18,8 +18,16 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, always, broken, eventually_always, leads_to, possible
-from everyway.invariants.machinery.needs import Observed, needs
+from everyway.invariants import (
+    Observed,
+    Property,
+    always,
+    broken,
+    eventually_always,
+    leads_to,
+    needs,
+    possible,
+)
 from everyway.language import (
     LATER,
     Event,
@@ -32,6 +40,7 @@ from everyway.language import (
     Protocol,
     Step,
     Steps,
+    Strength,
     World,
     assume,
     choice,
@@ -39,7 +48,6 @@ from everyway.language import (
     on,
     parameter,
 )
-from everyway.language.fairness import Strength
 
 
 @frozen

@@ -16,8 +16,16 @@ from typing import Any, ClassVar
 
 from attrs import frozen
 
-from everyway.invariants import Property, always, broken, eventually_always, possible
-from everyway.invariants.machinery.needs import NODE_DOWN, PARTITIONED, needs
+from everyway.invariants import (
+    NODE_DOWN,
+    PARTITIONED,
+    Property,
+    always,
+    broken,
+    eventually_always,
+    needs,
+    possible,
+)
 from everyway.language import (
     REMOVED,
     Message,

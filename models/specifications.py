@@ -1,6 +1,6 @@
 """Abstract specifications, without a network, messages or failures.
 
-These are plain transition systems that protocols refine (``everyway.invariants.machinery.refinement``).
+These are plain transition systems that protocols refine (``everyway.implements``).
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 
 from attrs import field, frozen
 
-from everyway.language.message import NodeId
+from everyway.language import NodeId
 
 WORKING, PREPARED, COMMITTED, ABORTED = "working", "prepared", "committed", "aborted"
 Transaction = tuple[str, ...]

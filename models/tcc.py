@@ -18,8 +18,18 @@ from typing import Any, ClassVar
 
 from attrs import frozen
 
-from everyway.invariants import Broken, Property, always, broken, eventually_always, possible, recoverable
-from everyway.invariants.machinery.needs import NODE_DOWN, PARTITIONED, needs
+from everyway.invariants import (
+    NODE_DOWN,
+    PARTITIONED,
+    Broken,
+    Property,
+    always,
+    broken,
+    eventually_always,
+    needs,
+    possible,
+    recoverable,
+)
 from everyway.language import (
     Message,
     Node,

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import dis
 import functools
+import importlib
 import inspect
 import sys
 import warnings
 from collections.abc import Callable, Mapping
-from types import FrameType
+from types import FrameType, ModuleType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -71,6 +72,22 @@ def module_aliases(module: str, aliases: Mapping[str, tuple[str, Any]]) -> Calla
         return value
 
     return get
+
+
+class _PackageWithFormerNames(ModuleType):
+    """Python assigns each submodule to its package after loading it, and before the importer sees it."""
+
+    def __setattr__(self, name: str, value: object) -> None:
+        super().__setattr__(name, value)
+        if (
+            isinstance(value, ModuleType) and name != "catalogue"
+        ):  # listing the models must not load the language
+            importlib.import_module(f"{self.__name__}.deprecated").attach_former_names(name, value)
+
+
+def keep_former_names(package: str) -> None:
+    """Have a package's module ``deprecated`` add the names of earlier releases to each module that is imported."""
+    sys.modules[package].__class__ = _PackageWithFormerNames
 
 
 def with_old_arguments(

@@ -6,13 +6,14 @@ checks all histories of a protocol during the search.
 """
 
 from .checker import Judgement, linearizable, sequentially_consistent
-from .history import Call, Gone, History, Invoked, Operation, Returned
+from .history import Call, Gone, Happening, History, Invoked, Operation, Returned
 from .objects import KeyValue, Lock, Queue, Register, SequentialObject
 from .observers import (
     EverSeen,
     Linearizability,
     Recording,
     converged,
+    has_pending_call,
     is_linearizable,
     is_sequentially_consistent,
     keeps_guarantee,
@@ -28,6 +29,7 @@ __all__ = [
     "Call",
     "EverSeen",
     "Gone",
+    "Happening",
     "History",
     "Invoked",
     "Judgement",
@@ -41,6 +43,7 @@ __all__ = [
     "Returned",
     "SequentialObject",
     "converged",
+    "has_pending_call",
     "is_linearizable",
     "is_sequentially_consistent",
     "keeps_guarantee",
