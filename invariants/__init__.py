@@ -2,7 +2,7 @@
 
 Each module in ``MODULES`` is one problem, and ``consistency/`` has the consistency models of replicated objects.
 ``quantified.py`` has promises about every node or pair. ``machinery/`` has what all are built from; this package
-exports its public names.
+exports its public names. ``README.md`` says where to start.
 """
 
 from .machinery.attribute_fields import durable_fields

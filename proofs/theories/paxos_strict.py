@@ -1,4 +1,4 @@
-"""Paxos as it is commonly taught: an acceptor accepts only a number *greater* than the one that it promised.
+"""A summary of Paxos, read literally: an acceptor accepts only a number *greater* than the one that it promised.
 
 A proposer asks to accept number n only after a majority has promised n, and all of those acceptors then refuse n
 forever. At most a minority can accept, so nothing is ever chosen, and the protocol is safe only vacuously. The correct
