@@ -73,6 +73,7 @@ PICTURES = {
     "transfer": "check README.py --duplicates 1",
     "tickets": "check tutorial_2.py --premature 1",
     "tickets-again": "check tutorial_3.py --premature 1",
+    "2pc-commit-phase": "check 2pc --crashes 1 -p a-commit-reaches-somebody",
     **_pictures_of_lessons(),
     "3pc-late-no": "check 3pc --variant textbook --delay 1..10ms --timeout-of participant=29ms --property agreement",
     "proof-adopt-any": "prove paxos --variant adopt-any",

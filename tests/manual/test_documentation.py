@@ -21,6 +21,7 @@ from everyway.cli import manual
 from everyway.docs.library_page import library_page
 from everyway.docs.listings import apply_listing, stages
 from everyway.docs.options_page import options_page
+from everyway.invariants import MODULES
 from everyway.testing import CounterexampleFound, assert_holds, load_module
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -222,8 +223,10 @@ def test_the_translated_lessons_have_the_same_statements_commands_and_pictures(p
 
 
 def test_each_graph_of_the_readme_has_the_command_of_its_picture():
-    shown = re.findall(r"launch.py (.*) --graph .*\n```\s+!\[.*/([\w-]+)\.svg\)", read_page("../README.md"))
-    assert shown == [(generator().GRAPHS["3pc-states"], "3pc-states")]
+    shown = re.findall(
+        r"everyway (.*) --graph .*\n```\s+<img src=.docs/pictures/([\w-]+)\.svg", read_page("../README.md")
+    )
+    assert shown == [(generator().GRAPHS["2pc-states"], "2pc-states")]
 
 
 def test_the_assertions_of_the_readme_on_the_classics_pass():
@@ -264,7 +267,7 @@ def test_every_link_has_a_target() -> None:
         *ROOT.glob("*.md"),
         *(ROOT / "docs").rglob("*.md"),
         *(ROOT / "benchmarks").glob("*.md"),
-        ROOT / "counterexamples" / "README.md",
+        *(ROOT / folder / "README.md" for folder in ("counterexamples", "invariants", "models")),
     ]:
         text = document.read_text(encoding="utf-8")
         for target, fragment in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", text):
@@ -297,6 +300,11 @@ def test_the_committed_pictures_are_up_to_date(tmp_path: Path) -> None:
         "live-lost-update.svg"
     ]  # it needs servers, so tests/live/test_live_applications.py checks it
     assert {path.name: path.read_text() for path in tmp_path.iterdir()} == committed
+
+
+def test_the_readme_of_the_invariants_has_every_module_with_its_guarantee():
+    text = (ROOT / "invariants/README.md").read_text(encoding="utf-8")
+    assert dict(re.findall(r"\((\w+)\.py\) \| (.*) \|", text)) == MODULES
 
 
 def test_the_map_of_the_package_has_every_folder():

@@ -247,11 +247,11 @@ def test_the_commands_of_a_page_do_what_it_says(page: Path, tmp_path: Path) -> N
 
 
 @pytest.mark.slow
-def test_the_checks_that_the_readme_gives_to_the_launcher_print_no_notice(tmp_path: Path) -> None:
+def test_the_first_check_of_the_readme_and_those_of_its_table_fail_without_a_notice(tmp_path: Path) -> None:
     checks = re.findall(r"(?:launch\.py |\| `)(check [^`\n]+)", README.read_text(encoding="utf-8"))
     assert checks
     for words in checks:
-        done = run_once(Command(f"everyway {words}".removesuffix(" --graph states.svg"), ""), tmp_path)
+        done = run_once(Command(f"everyway {words}", ""), tmp_path)
         assert (done.returncode, NOTICE.search(done.stdout)) == (1, None), f"{words}\n{done.stdout}"
 
 
