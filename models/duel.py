@@ -35,6 +35,7 @@ from everyway.language import (
     Steps,
     World,
     choice,
+    durable,
     on,
     parameter,
     volatile,
@@ -117,8 +118,8 @@ class Proposer(Node):
 class Acceptor(Node):
     """Gives its promise to the proposer that asked last."""
 
-    promised: NodeId | None = volatile(None)
-    accepted: NodeId | None = volatile(None)
+    promised: NodeId | None = durable(None)
+    accepted: NodeId | None = durable(None)
 
     @on(Ask)
     def promise(self, _: Ask, proposer: NodeId) -> Steps:
@@ -262,8 +263,8 @@ class NumberingProposer(Proposer):
 class NumberingAcceptor(Acceptor):
     """Refuses a request whose number is below the highest that it has promised."""
 
-    highest: int = volatile(0)
-    outbid: frozenset[NodeId] = volatile(frozenset())
+    highest: int = durable(0)
+    outbid: frozenset[NodeId] = durable(frozenset())
     """The proposers whose accept request it has refused."""
 
     @on(Prepare)

@@ -23,7 +23,7 @@ def test_one_proposer_wins_as_long_as_messages_arrive() -> None:
 
 
 def test_what_was_accepted_stays_accepted() -> None:
-    assert_holds(Duel(), "accepted")
+    assert_holds(Duel(), "accepted", crashes=1, restarts=1)
 
 
 def test_the_acceptor_does_not_return_to_one_proposer_infinitely_often() -> None:

@@ -4,14 +4,12 @@ from testkit.library_mutants import Plan
 PLAN = Plan(
     "duel",
     classes=["Proposer", "Acceptor"],
-    cases=[Case(proposers=1), Case()],
+    cases=[Case(proposers=1), Case(), Case(crashes=1)],
     survivors={
         "Proposer.begin: guard self.phase is Phase.IDLE": "Asking again is safe, but fills the network.",
         "Proposer.try_again: idle": "A proposer that gives up ends the duel, and the other wins.",
         "Acceptor.accept: send Refused": "A proposer that waits for ever ends the duel, and the other wins.",
-    },
-    broken_by={
-        "accepted": Case(crashes=1),
+        "Acceptor.promised: volatile": "An acceptor that has forgotten its promise refuses every proposal.",
     },
     unbroken={
         "promises are kept": "No operator removes a refusal; test_edited_consensus.py does.",
