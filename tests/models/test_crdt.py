@@ -94,3 +94,7 @@ def test_merging_is_a_least_upper_bound(start):
 
 def test_an_update_prints_its_operation_and_name():
     assert str(Update("R1", 2, "add x")) == "add x (R1.2)"
+
+
+def test_replicas_converge_after_a_crash_in_the_middle_of_a_broadcast():
+    assert_holds(PnCounter(updates=1), "convergence", crashes=1, restarts=1)
