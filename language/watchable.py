@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
+
+from .declaration import check_class_body
 
 
 class Watchable:
     """Base of nodes, observers and actions, of which the explorer makes read-tracking copies."""
 
     __slots__ = ("_watch",)
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        check_class_body(cls)
 
     if not TYPE_CHECKING:  # type checkers would otherwise accept any attribute
 

@@ -10,5 +10,6 @@ Each of these ideas has one owner:
 - Whether code is the user's: ``ownership.py``, which decides by the location of the file.
 - What a function refers to or imports, and what an object holds: ``references.py`` and ``attributes.py``.
 - The subclasses of a class: ``classes.py``.
+- The members of a class that attrs would drop: ``name_clashes.py``.
 - Finding the source of a function, and recompiling it: ``source.py``.
 """

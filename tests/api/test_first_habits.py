@@ -147,29 +147,16 @@ def test_a_node_that_is_read_as_an_attribute_gets_the_right_spelling():
         check(Counting(), always(lambda world: world.counter.count < 3))
 
 
-@frozen
-class Voter(Node):
-    vote: str = durable("none")
-
-    @choice
-    def vote(self):  # noqa: F811
-        return self.become(vote="yes")
-
-
 class Announcer(Node):
     @choice
     def announce(self):
         return self.stay().broadcast("hello")
 
 
-@pytest.mark.parametrize(
-    ("node", "remedy"),
-    [(Voter, "Voter.vote is both a field and a handler. Rename"), (Announcer, r"give send\(\) several ids")],
-)
-def test_a_slip_in_a_node_gets_its_remedy(node, remedy):
+def test_a_broadcast_gets_its_remedy():
     class Single(Protocol):
         def nodes(self):
-            return {"node": node()}
+            return {"node": Announcer()}
 
-    with pytest.raises(ModelError, match=remedy):
+    with pytest.raises(ModelError, match=r"give send\(\) several ids"):
         check(Single(), all_up)
