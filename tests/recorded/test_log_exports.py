@@ -11,6 +11,7 @@ from logged_runs import CORRECT, FAULTY, flat, json_lines, outcome_of, save, sta
 
 from everyway import Outcome, UsageError
 from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.recorded.logs.records import RecordReader
 from everyway.recorded.trace_validation import explain_logs
 from everyway.testing import assert_explained
 
@@ -377,3 +378,31 @@ def test_an_entry_of_an_export_is_named_by_its_position(tmp_path):
 )
 def test_steps_that_cannot_be_taken_out_are_not_ignored(rest, tmp_path):
     assert outcome_of(json_lines(CORRECT[:-2]) + rest, tmp_path) is Outcome.UNKNOWN
+
+
+TITLES = {
+    "title": "Orders report,,,\n,,,\n",
+    "title with a comma": "Orders, March 3\nExported by:,ops\n\n",
+    "comments": "# exported from env=prod; rows: 7\n# times are UTC\n",
+    "quoted title and separator": '"Orders; all nodes"\nsep=;\n',
+}
+
+
+@pytest.mark.parametrize("delimiter", [",", ";", "\t"])
+@pytest.mark.parametrize("title", TITLES)
+def test_a_table_may_follow_a_title(title, delimiter, tmp_path):
+    assert_verdicts(lambda steps: TITLES[title] + table(list(map(flat, steps)), delimiter), tmp_path)
+
+
+def test_the_lines_of_a_table_are_numbered_from_its_title():
+    records = RecordReader().read("Orders\n\nnode,event\nC,start\nC,stop\n", "run.csv")
+    assert [(one.number, one.values.get("event")) for one in records] == [
+        (1, None),
+        (4, "start"),
+        (5, "stop"),
+    ]
+
+
+def test_a_banner_that_resembles_a_header_starts_no_table(tmp_path):
+    banner = "Starting\nLogging time, node, event\n"
+    assert_verdicts(lambda steps: banner + "".join(f"{logfmt(step)}\n" for step in steps), tmp_path)
