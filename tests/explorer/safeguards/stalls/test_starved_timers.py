@@ -105,6 +105,38 @@ def test_a_counter_keeps_an_unrelated_timer_waiting(bound, options):
     assert_undecided(check(Bounded(bound=bound), silent, **options))
 
 
+@frozen
+class Doubler(Node):
+    peer: str
+    has_begun: bool = durable(False)
+
+    @choice
+    def begin(self):
+        if not self.has_begun:
+            return self.become(has_begun=True).send(self.peer, Beat())
+
+    @on(Beat)
+    def double(self):
+        return self.stay().send(self.peer, Beat()).send(self.peer, Beat())
+
+
+@pytest.mark.parametrize(
+    ("others", "bound", "has_advice"),
+    [
+        ({"a": Doubler("b"), "b": Doubler("a")}, "messages=2", False),
+        ({"source": Counter()}, "source.count=2", True),
+    ],
+    ids=["messages", "counter"],
+)
+def test_a_cap_is_advised_only_if_a_counter_grows(others, bound, has_advice):
+    class Growing(Protocol):
+        def nodes(self):
+            return {"alarm": Alarm(), **others}
+
+    [verdict] = check(Growing(), silent, bound=bound).verdicts
+    assert (verdict.why.partition(",")[0], "min(n + 1, 3)" in verdict.why) == (REASON, has_advice)
+
+
 def test_a_search_on_disk_finds_the_timer(tmp_path):
     assert_undecided(check(Bounded(), silent, spill=tmp_path))
 
