@@ -26,7 +26,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind, claim
 from everyway.language.semantics.bound import NO_BOUND
 from everyway.support.errors import ModelError
 
-from .growth_trial import GrowthNote, TrialOfGrowth
+from .growth_trial import GrowthNote, TrialOfGrowth, describe_possible_end
 from .report import Report, is_safety
 
 WORK_SHARE = 0.2
@@ -41,6 +41,8 @@ MAX_FORECAST_FACTOR = 4
 """The queued states of the main search count as its work too, up to this multiple of the work so far."""
 REDUCED_WEIGHT = 0.25
 """Only this part of a reduced search's work counts. It often has fewer states than a plain search without faults."""
+MAX_WORK_WITH_OPEN_STALL = 30.0
+"""The limit of the main search if a stall was neither confirmed nor seen to end."""
 MIN_STATES = 1_000
 """A lower limit on states asks for a short check, so fewer faults are not tried after it."""
 
@@ -154,7 +156,7 @@ class SideChecks:
 
     @cached_property
     def wants_whole_space(self) -> bool:
-        """Whether the user's limit on states asks to search on, even if every promise is violated."""
+        """Whether a raised limit on states asks to search on, even if every promise is violated."""
         check = self._check
         has_goal = any(prop.kind is PropertyKind.POSSIBLE for prop in check.properties)
         ends_at_violations = self._needs_one_failure or (check.stop_when_decided and not has_goal)
@@ -169,7 +171,7 @@ class SideChecks:
         """Return whether the failures so far end the main search.
 
         A violation does so only where one of the search's own would, so a search that is not ``is_large`` keeps its
-        counts and its shortest runs. A guess never ends a search whose limit on states the user has given,
+        counts and its shortest runs. A guess never ends a search whose limit on states the user has raised,
         unless it is a stall that the caller expects.
         """
         trial = self._trial
@@ -193,6 +195,11 @@ class SideChecks:
         return self.is_one_violation_enough() or (
             is_answered and all(map(is_safety, self.violations.values()))
         )
+
+    def gives_up(self, work: float) -> bool:
+        """Return whether the main search ends undecided after some work, because a stall is likely to be endless."""
+        is_limited = self._trial.possible_end is not None and not self._check.limits.has_own_max_states
+        return is_limited and work >= MAX_WORK_WITH_OPEN_STALL
 
     def _goes_on(self) -> bool:
         return not self.ends_search(is_large=True)
@@ -221,6 +228,9 @@ class SideChecks:
             return report
         if self._error is not None and report.outcome is Outcome.UNKNOWN:
             raise self._error
+        if report.stopped_by == StopReason.MAX_WORK and trial.possible_end is not None:
+            stopped = f"{report.stopped}{describe_possible_end(trial.possible_end)}"
+            report = evolve(report, stopped=stopped, growth=self.watch.growth)
         return evolve(report, verdicts=tuple(map(trial.with_stall, report.verdicts)))
 
     def failure(self) -> Report | None:

@@ -12,6 +12,7 @@ from typer.testing import CliRunner
 
 import everyway as ew
 from everyway.cli.program import app
+from everyway.explorer.safeguards.stalls.persistence import CounterRun
 from everyway.reports.follow_up import FollowUp
 from everyway.testing import CounterexampleFound, assert_holds, assert_kept, assert_survives, assert_violated
 
@@ -127,6 +128,32 @@ def early_end(monkeypatch):
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_WORK", 0)
 
 
+@pytest.fixture
+def little_patience(monkeypatch):
+    monkeypatch.setattr("everyway.api.side_checks.MAX_WORK_WITH_OPEN_STALL", 0.05)
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.INITIAL_WORK", 0.02)
+
+
+@pytest.mark.parametrize("limit", [{}, {"max_states": "1M"}], ids=str)
+def test_a_stall_beside_a_large_number_ends_the_search_undecided(little_patience, limit):
+    with pytest.raises(CounterexampleFound) as failure:
+        assert_holds(Retry(most=-30_000_000), "finishes", losses=1, **limit)
+    headline, _, advice, *_ = str(failure.value).splitlines()
+    assert headline.startswith("finishes is undecided: no progress in")
+    assert headline.endswith("the counter may end near 30,000,000 (client.most), so check a smaller number")
+    assert advice == 'if the counter has an end, give a limit such as max_states="100M" to search on'
+    assert sum(step.action.is_fault for step in failure.value.trace.steps) == 1
+
+
+@pytest.mark.slow
+def test_a_search_that_is_given_up_at_a_stall_can_be_resumed_with_a_raised_limit(little_patience, tmp_path):
+    model = Retry(second_chance=4_000, most=-30_000_000)
+    first = ew.check(model, "finishes", losses=1, checkpoints=tmp_path)
+    assert (first.outcome, first.stopped_by) == (ew.Outcome.UNKNOWN, "max_work")
+    resumed = ew.check(model, "finishes", losses=1, checkpoints=tmp_path, resumes=True, max_states="100M")
+    assert resumed.outcome is ew.Outcome.HOLDS
+
+
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
 def test_a_lasting_stall_fails_an_assertion_with_its_run_and_the_bound(early_end, assertion):
     with pytest.raises(
@@ -159,7 +186,7 @@ def test_a_pass_within_the_bound_is_only_logged(caplog):
 
 
 @pytest.mark.slow
-def test_a_stall_that_ends_is_printed_and_a_finite_model_still_passes(early_end, caplog):
+def test_a_stall_that_ends_is_printed_and_a_finite_model_still_passes(early_end, little_patience, caplog):
     assert assert_holds(Retry(second_chance=900), losses=1).is_complete
     announcement, note = caplog.messages
     assert announcement.startswith("finishes: no progress in")
@@ -180,9 +207,13 @@ def test_a_finite_model_with_a_violation_keeps_its_verdicts_and_counts(monkeypat
 @pytest.mark.parametrize(
     "assertion", [assert_holds, pytest.param(assert_survives, marks=pytest.mark.campaign)]
 )
-def test_an_own_limit_on_states_searches_on_after_a_lasting_stall(early_end, monkeypatch, caplog, assertion):
-    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.persists", lambda *_: True)
-    assertion(Retry(second_chance=900), losses=1, max_states="1M")
+def test_a_raised_limit_on_states_searches_on_after_a_lasting_stall(
+    early_end, monkeypatch, caplog, assertion
+):
+    monkeypatch.setattr(
+        "everyway.explorer.safeguards.stalls.persistence.follow_stall", lambda *_: CounterRun.LASTS
+    )
+    assertion(Retry(second_chance=900), losses=1, max_states="100M")
     assert "The run above stalls within a small bound." in caplog.text
 
 
@@ -204,7 +235,7 @@ def test_a_stall_counts_as_a_violation_only_on_request():
         assert_violated(Retry(), "finishes", accept_stall=True, max_states=2, **options)
 
 
-@pytest.mark.parametrize("limit", [{}, {"max_states": 5_000}], ids=str)
+@pytest.mark.parametrize("limit", [{}, {"max_states": "100M"}], ids=str)
 def test_an_expected_stall_need_not_outlast_a_large_number(early_end, monkeypatch, caplog, limit):
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_INCREASES", 100)
     report = assert_violated(Retry(most=-3_600_000), "finishes", losses=1, accept_stall=True, **limit)
@@ -215,7 +246,9 @@ def test_an_expected_stall_need_not_outlast_a_large_number(early_end, monkeypatc
 
 @pytest.mark.slow
 def test_a_stall_that_may_end_stays_in_the_report_but_decides_no_assertion(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.persists", lambda *_: False)
+    monkeypatch.setattr(
+        "everyway.explorer.safeguards.stalls.persistence.follow_stall", lambda *_: CounterRun.ENDS
+    )
     model = Retry(second_chance=300)
     options = {"losses": 1, "max_states": 300}
     report = ew.check(model, "finishes", **options)
@@ -230,7 +263,7 @@ def test_a_stall_that_may_end_stays_in_the_report_but_decides_no_assertion(monke
 @pytest.mark.slow
 def test_a_stall_stays_in_the_report_after_ctrl_c(monkeypatch):
     interrupt = Mock(side_effect=KeyboardInterrupt)
-    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.persists", interrupt)
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.follow_stall", interrupt)
     result = CliRunner().invoke(app, ["check", f"{__file__}:Retry", "--losses=1", "--brief"])
     assert json.loads(result.stdout)["stall"]["promise"] == "finishes"
 

@@ -91,8 +91,9 @@ def test_goals_alone_are_searched_for_to_the_end(little_work):
     assert ew.check(Tower(300), UNREACHED).is_complete
 
 
-def test_an_own_limit_on_states_asks_for_the_whole_space(little_work):
-    assert ew.check(Tower(300), ew.always(runs), max_states=1_000).is_complete
+@pytest.mark.parametrize(("max_states", "stopped_by"), [(1_000, "decided"), ("20M", "decided"), ("21M", "")])
+def test_only_a_raised_limit_on_states_asks_for_the_whole_space(little_work, max_states, stopped_by):
+    assert ew.check(Tower(300), ew.always(runs), max_states=max_states).stopped_by == stopped_by
 
 
 def test_an_implicit_promise_is_named_as_undecided(little_work, monkeypatch):

@@ -11,7 +11,7 @@ import everyway as ew
 from everyway.api.side_checks import SideChecks
 from everyway.explorer import Check
 from everyway.explorer.conclusion.bound_trial import TrialResult
-from everyway.explorer.growth.largest_number import largest_number
+from everyway.explorer.growth.largest_number import find_largest_number, largest_number
 from everyway.explorer.verdict import as_path
 from everyway.reports.frontier_verdict import describe_outcome
 from everyway.testing import assert_holds
@@ -149,7 +149,8 @@ def test_a_number_may_be_computed_in_the_run(is_last, expected, is_in_promise):
         (Upload(port=200), {}, None),
         (Upload(1_000, has_deadline=True), {}, TrialResult.TRAFFIC),
         (Upload(has_deadline=True, port=200), {}, None),
-        (Upload(has_deadline=True), {"max_states": 5_000}, TrialResult.LASTING_TRAFFIC),
+        (Upload(has_deadline=True), {"max_states": "100M"}, TrialResult.LASTING_TRAFFIC),
+        (Upload(has_deadline=True), {"max_states": 5_000}, None),
     ],
     ids=str,
 )
@@ -162,9 +163,35 @@ def test_a_run_either_ends_the_search_or_is_shown_at_once(short_runs, model, opt
     assert all(note.run.is_unconfirmed for note in notes if note.run is not None)
 
 
-def test_a_given_limit_counts_even_if_it_equals_the_default():
-    assert Check.of(Upload(), max_states="20M").limits.has_own_max_states
-    assert not Check.of(Upload(), max_seconds=60).limits.has_own_max_states
+@pytest.mark.slow
+@pytest.mark.parametrize("has_deadline", [False, True])
+@pytest.mark.parametrize(
+    ("chunks", "options", "gives_up"),
+    [(math.inf, {}, True), (math.inf, {"max_states": "100M"}, False), (200, {}, False)],
+    ids=["endless", "raised limit", "seen to end"],
+)
+def test_a_run_that_cannot_outlast_a_large_number_limits_the_search(
+    short_runs, has_deadline, chunks, options, gives_up
+):
+    check = Check.of(Upload(chunks, has_deadline, port=10**9), **options)
+    side = SideChecks(check, 0, None, needs_one_failure=True)
+    side.watch_growth(work=1, has_violation=False)
+    assert (side.gives_up(work=29), side.gives_up(work=30)) == (False, gives_up)
+
+
+@pytest.mark.parametrize(
+    ("model", "predicate", "expected"),
+    [
+        (Upload(30_000), lambda world: True, "30,000 (sender.chunks)"),
+        (Upload(port=7_000), lambda world: True, "7,000 (the parameter port)"),
+        (Upload(), lambda world: world["sender"].sent < 9_000, "9,000 (in <lambda>)"),
+        (Upload(), lambda world: ROWS, "7,000 (the global variable 'ROWS' of test_long_finite_jobs.py)"),
+    ],
+    ids=["field", "parameter", "literal", "global"],
+)
+def test_the_largest_number_is_named(model, predicate, expected):
+    check = Check.of(model, ew.always(predicate, name="promise"))
+    assert str(find_largest_number(check.system, check.properties)) == expected
 
 
 @pytest.mark.slow

@@ -219,9 +219,9 @@ def test_a_plain_check_still_builds_the_graph_for_progress(large):
     assert assert_violated(Service(), ew.eventually(is_done), losses=2).is_complete
 
 
-def test_a_pinned_length_or_an_own_limit_keeps_the_shortest_run(large):
+def test_a_pinned_length_or_a_raised_limit_keeps_the_shortest_run(large):
     assert results(ew.check(TwoBugs(), first, premature=2)) == [("violated", 13, False)]
-    assert results(ew.check(TwoBugs(), first, premature=2, max_states=100)) == [("violated", 9, True)]
+    assert results(ew.check(TwoBugs(), first, premature=2, max_states="100M")) == [("violated", 9, True)]
     assert_violated(TwoBugs(), first, premature=2, length=9)
 
 
@@ -253,7 +253,7 @@ def test_a_long_search_of_assert_survives_ends_at_its_own_first_run(monkeypatch)
 
 def test_a_search_that_a_run_has_ended_can_be_resumed(large, tmp_path):
     assert ew.check(TwoBugs(), first, premature=2, checkpoints=tmp_path)["first"].length == 13
-    resumed = ew.check(TwoBugs(), first, premature=2, checkpoints=tmp_path, resumes=True, max_states=100)
+    resumed = ew.check(TwoBugs(), first, premature=2, checkpoints=tmp_path, resumes=True, max_states="100M")
     assert (results(resumed), resumed.statistics.states) == ([("violated", 9, True)], 42)
 
 

@@ -133,10 +133,7 @@ def test_an_assertion_with_a_bound_passes_only_the_right_draft(name, version, as
 
 @pytest.mark.campaign
 @pytest.mark.parametrize("name", [name for name, version in CASES if version == "Wrong"])
-def test_an_assertion_without_a_bound_shows_the_bug(name, caplog, monkeypatch):
-    monkeypatch.setattr(
-        "everyway.explorer.control.limits.Limits.has_own_max_states", False
-    )  # a stall ends it
+def test_an_assertion_without_a_bound_shows_the_bug(name, caplog):
     draft = DRAFTS[name]
     with pytest.raises(CounterexampleFound) as failure:
         assert_holds(draft["Wrong"](), max_states=300_000, **draft["FAULTS"])

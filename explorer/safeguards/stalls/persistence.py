@@ -11,6 +11,7 @@ from collections.abc import Callable, Hashable, Iterator
 from contextlib import suppress
 from enum import Enum, auto
 from itertools import chain, takewhile
+from typing import NamedTuple
 
 from everyway.explorer.control import prices
 from everyway.explorer.control.deadline import try_until
@@ -53,11 +54,20 @@ class CounterRun(Enum):
     """The run was too slow, reached a limit, or raised an error."""
 
 
-@reduced_gc()
-def persists(verdict: Verdict, system: TransitionSystem, time_limit: TimeLimit, largest: float = 0) -> bool:
-    """Return whether the run of a stall continues without progress while a bounded part rises thousands of times.
+class _FollowedRun(NamedTuple):
+    result: CounterRun
+    increases: int
+    """How often its fastest counter has reached a new maximum."""
 
-    The result is false in any doubt: for a starved timer, at a limit, or if the model's own boundary ends the run.
+
+@reduced_gc()
+def follow_stall(
+    verdict: Verdict, system: TransitionSystem, time_limit: TimeLimit, largest: float = 0
+) -> CounterRun:
+    """Continue the run of a stall without progress, until a bounded part has risen thousands of times.
+
+    If none of its continuations lasts, the longest one gives the result. The model's own boundary and its errors end a
+    run. The stall of a starved timer cannot be followed.
 
     Args:
         verdict: the undecided verdict of a check, or the verdict of its unconfirmed run.
@@ -68,7 +78,7 @@ def persists(verdict: Verdict, system: TransitionSystem, time_limit: TimeLimit, 
     run = verdict if verdict.unconfirmed is None else verdict.unconfirmed.verdict
     obligations = None if run.stall is None or run.stall.timer else Obligation.all_of(run.property)
     if run.stall is None or run.path is None or not obligations:
-        return False
+        return CounterRun.UNKNOWN
     path = run.path
     loop_steps = run.stall.loop_steps
     is_temporal = run.property.kind is PropertyKind.TEMPORAL
@@ -81,23 +91,26 @@ def persists(verdict: Verdict, system: TransitionSystem, time_limit: TimeLimit, 
         if is_temporal and not loop_steps and (found := LoopSearch(semantics, [path]).find(LOOP_WORK)):
             yield _repeat_last_steps(semantics, found.path, len(found.loop))
 
-    def is_long(steps: Iterator[EnabledStep]) -> bool:
+    def follow(steps: Iterator[EnabledStep]) -> _FollowedRun:
         states: Iterator[Hashable] = (step.after for step in steps)
         if (is_within := own_boundary(system)) is not None:
             states = takewhile(is_within, states)
         increases = max(MIN_INCREASES, INCREASES_PER_ITEM * largest)
-        return (
-            _follow_counter(states, system, lambda: semantics.work, increases, MIN_WORK) is CounterRun.LASTS
-        )
+        return _follow_counter(states, system, lambda: semantics.work, increases, MIN_WORK)
 
-    def has_long_continuation() -> bool:
-        with suppress(ModelError):
-            return any(map(is_long, continuations()))
-        return False
+    def follow_all() -> CounterRun:
+        followed = []
+        try:
+            for one in map(follow, continuations()):
+                if one.result is CounterRun.LASTS:
+                    return one.result
+                followed.append(one)
+        except ModelError:
+            return CounterRun.ENDS
+        return max(followed, key=lambda one: one.increases).result
 
-    if not time_limit.try_call(has_long_continuation):
-        return False
-    return follow_traffic(path, system, largest) is CounterRun.LASTS
+    result = time_limit.try_call(follow_all) or CounterRun.UNKNOWN
+    return follow_traffic(path, system, largest) if result is CounterRun.LASTS else result
 
 
 @reduced_gc()
@@ -117,7 +130,7 @@ def follow_traffic(path: Path, system: TransitionSystem, largest: float) -> Coun
 
     def follow_all() -> CounterRun:
         for run in chain.from_iterable(map(rule.runs_before_timeouts, worlds_before_timeouts(path))):
-            result = _follow_counter(run, system, work_so_far, INCREASES_PER_ITEM * largest)
+            result = _follow_counter(run, system, work_so_far, INCREASES_PER_ITEM * largest).result
             if result is not CounterRun.LASTS:
                 return result
         return CounterRun.LASTS
@@ -140,11 +153,12 @@ def _follow_counter(
     work_so_far: Callable[[], float],
     min_increases: float,
     min_work: float = 0.0,
-) -> CounterRun:
+) -> _FollowedRun:
     """Follow a run until one of the bounded parts of a system has reached some number of new maxima."""
     measures = {name: measure_of(system, name) for name, _ in bound_of(system).limits}
     largest = dict.fromkeys(measures, 0.0)
     increases = dict.fromkeys(measures, 0)
+    most = 0
     work_before = work_so_far()
     for state in states:
         for name, measure in measures.items():
@@ -154,7 +168,7 @@ def _follow_counter(
         most = max(increases.values(), default=0)
         work = work_so_far() - work_before
         if most >= min_increases and work >= min_work:
-            return CounterRun.LASTS
+            return _FollowedRun(CounterRun.LASTS, most)
         if work > INITIAL_WORK + MAX_WORK * (most / min_increases):
-            return CounterRun.UNKNOWN
-    return CounterRun.ENDS
+            return _FollowedRun(CounterRun.UNKNOWN, most)
+    return _FollowedRun(CounterRun.ENDS, most)

@@ -45,7 +45,7 @@ from everyway.explorer.control import deadline, memory, time_limit
 from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.watchdog import Interruption
-from everyway.explorer.safeguards.stalls.persistence import CounterRun, follow_traffic, persists
+from everyway.explorer.safeguards.stalls.persistence import CounterRun, follow_stall, follow_traffic
 from everyway.invariants.machinery.property import Property
 from everyway.language.semantics.behaviour import Behaviour
 from everyway.language.semantics.bound import Bound
@@ -233,7 +233,7 @@ def rounds():
 def lasting_stall():
     report = single(Retries(), LOCKED_OUT, bound=BOUND)()
     with interruptible():
-        assert not persists(report.verdicts[0], report.system, report.search.time_limit)
+        assert follow_stall(report.verdicts[0], report.system, report.search.time_limit) is CounterRun.UNKNOWN
 
 
 def command(words):
@@ -307,7 +307,7 @@ SEARCHES = [
         single(Resending(), ANSWERED, bound="client.attempt=1", cuts=1),
         grants_pass=True,
     ),
-    Row("persistence.persists", lasting_stall),
+    Row("persistence.follow_stall", lasting_stall),
     Row("persistence._follow_counter", lasting_traffic),
     # Audits.
     Row("audit.audit", single(Retries(2), SAFE)),

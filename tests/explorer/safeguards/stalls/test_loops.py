@@ -234,7 +234,7 @@ def test_waits_that_do_not_fit_into_the_memory_limit_allow_no_full_pass(monkeypa
     assert verdict.why == f"{TOO_MANY_WAITS}; that needs more memory"
 
 
-@pytest.mark.parametrize(("last", "expected"), [(1_500, False), (10**9, True)])
+@pytest.mark.parametrize(("last", "expected"), [(1_500, "ENDS"), (10**9, "LASTS")])
 @pytest.mark.parametrize(
     ("kind", "may_finish"), [(recoverable, False), (eventually, False), (eventually, True)]
 )
@@ -245,4 +245,4 @@ def test_only_a_stall_that_goes_on_for_thousands_of_increases_persists(
     monkeypatch.setattr(persistence, "MIN_WORK", 0)
     report = check(Attempts(last, may_finish), kind(is_done), bound="n=2", deadlock=False)
     assert report.verdicts[0].has_stalled
-    assert persistence.persists(report.verdicts[0], report.system, TimeLimit()) is expected
+    assert persistence.follow_stall(report.verdicts[0], report.system, TimeLimit()).name == expected

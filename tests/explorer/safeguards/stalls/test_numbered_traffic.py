@@ -380,8 +380,8 @@ def test_a_starved_timer_is_no_lasting_stall(monkeypatch):
     report = check(Watched(), FIRES, bound=BOUND)
     verdict = report["fires"]
     run = evolve(verdict.unconfirmed.verdict, stall=Stall(timer=next(iter(report.statistics.waiting_timers))))
-    assert persistence.persists(evolve(run, stall=Stall()), report.system, TimeLimit())
-    assert not persistence.persists(run, report.system, TimeLimit())
+    assert persistence.follow_stall(evolve(run, stall=Stall()), report.system, TimeLimit()).name == "LASTS"
+    assert persistence.follow_stall(run, report.system, TimeLimit()).name == "UNKNOWN"
 
 
 def test_a_second_search_that_is_too_large_leaves_the_timer_starved(monkeypatch):
@@ -448,8 +448,8 @@ def test_a_promise_that_reads_a_growing_number_among_all_messages_gets_no_pass()
     assert check(Echoing(), never(is_late, name="late"), bound="Ping.number=4").outcome is Outcome.UNKNOWN
 
 
-@pytest.mark.parametrize(("last", "is_lasting"), [(30, False), (3_000, True)])
-def test_a_stall_does_not_last_beyond_the_models_own_boundary(monkeypatch, last, is_lasting):
+@pytest.mark.parametrize(("last", "expected"), [(30, "ENDS"), (3_000, "LASTS")])
+def test_a_stall_does_not_last_beyond_the_models_own_boundary(monkeypatch, last, expected):
     monkeypatch.setattr(persistence, "MIN_INCREASES", 100)
     monkeypatch.setattr(persistence, "MIN_WORK", 0)
 
@@ -459,4 +459,4 @@ def test_a_stall_does_not_last_beyond_the_models_own_boundary(monkeypatch, last,
 
     report = check(Bounded(), FIRES, bound=BOUND, timeouts="never")
     assert report["fires"].has_stalled
-    assert persistence.persists(report["fires"], report.system, TimeLimit()) is is_lasting
+    assert persistence.follow_stall(report["fires"], report.system, TimeLimit()).name == expected
