@@ -152,7 +152,7 @@ def _order_of(kind: Any) -> Callable[[Any], tuple[Any, ...]]:
     if issubclass(kind, (tuple, list)):
         return lambda value: (5, tuple(map(order_key, value)))
     if issubclass(kind, (set, frozenset)):
-        return lambda value: (6, tuple(sorted(map(order_key, value))))
+        return lambda value: (6, tuple(sorted(map(element_order_key, value))))
     if attrs.has(kind):
         fields = [field.name for field in attrs.fields(kind)]
         return lambda value: (7, name, tuple([order_key(getattr(value, field)) for field in fields]))

@@ -49,6 +49,9 @@ class Effort:
     """The work on large states, of probes for growth, and of further searches for the same verdicts."""
     purity_cases: int = 0
     """The number of pairs of a state and a promise in the sample on which the user's predicates were tested."""
+    observer_values: int = 0
+    """The number of distinct values of the observers in the states, beyond the free ones.
+    They are counted after the search, and so reduce only the work that is left for later checks."""
 
     def with_extra_work(self, work: float) -> Effort:
         """Return the counts with more ``extra_work``."""
@@ -81,6 +84,8 @@ class WorkBudget:
     """The measured CPU time of the checks. It is used only for the safety limit."""
     _moves: dict[Hashable, int] = field(factory=dict, init=False)
     """The largest number of moves in one check, for each combination of parameters."""
+    _observer_values: dict[Hashable, int] = field(factory=dict, init=False)
+    """The largest ``Effort.observer_values``, for each combination of parameters. So many count as cached."""
 
     @property
     def left(self) -> float:
@@ -94,15 +99,24 @@ class WorkBudget:
     def share_moves(self, other: WorkBudget) -> None:
         """Count as cached what another search of the same tables has computed."""
         self._moves |= other._moves
+        self._observer_values |= other._observer_values
 
     def charge(self, effort: Effort, parameters: Hashable) -> float:
         """Add the work of a check with some parameters, and return it."""
         building = 0.0 if parameters in self._moves else prices.CHECK_MODEL
         work = building + work_of(effort, self.known_moves(parameters))
         work += prices.CHECK_PURITY_CASE * effort.purity_cases
+        work += prices.OBSERVER_VALUE * self._new_observer_values(effort, parameters)
         self._moves[parameters] = max(effort.moves * (not effort.is_symmetric), self.known_moves(parameters))
         self.used += work
         return work
+
+    def _new_observer_values(self, effort: Effort, parameters: Hashable) -> int:
+        if effort.is_symmetric:  # such a search has tables of its own
+            return effort.observer_values
+        known = self._observer_values.get(parameters, 0)
+        self._observer_values[parameters] = max(known, effort.observer_values)
+        return max(0, effort.observer_values - known)
 
 
 @frozen
