@@ -1,4 +1,4 @@
-"""A quick search prints a stall without faults at once, and still looks for violations of safety."""
+"""The automatic search prints a stall without faults at once, and still looks for violations of safety."""
 
 import math
 
@@ -50,12 +50,15 @@ def announce(_):
     return iter(())
 
 
-def test_a_bug_that_follows_the_stall_is_printed_too_and_gets_the_picture(everyway, monkeypatch, tmp_path):
+@pytest.mark.parametrize("options", [[], ["--quick"]], ids=str)
+def test_a_bug_that_follows_the_stall_is_printed_too_and_gets_the_picture(
+    everyway, monkeypatch, tmp_path, options
+):
     keep_stages(monkeypatch, "single faults", "safety", "cheap cells", "two copies", "more faults")
     replace_stage(monkeypatch, "cheap cells", announce)
     set_limits(monkeypatch, MIN_BUDGET=math.inf)  # no search by rounds
     picture = tmp_path / "run.svg"
-    result = everyway("check", f"{__file__}:Lonely", "--quick", "--on", 1, "--diagram", picture)
+    result = everyway("check", f"{__file__}:Lonely", *options, "--on", 1, "--diagram", picture)
     before, after = result.stdout.split(LATER)
     assert [(part.count(STALL), part.count(BUG)) for part in (before, after)] == [(1, 0), (0, 1)]
     assert result.exit_code == 1
