@@ -26,9 +26,10 @@ from everyway import (
 from everyway.api.frontier import trace_of
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
-from everyway.explorer import Waits
+from everyway.explorer import Check, Verdict, Waits
 from everyway.explorer.safeguards.regions.region import OutOfWorkError
 from everyway.explorer.safeguards.regions.tables import TableRegion
+from everyway.explorer.safeguards.stalls.held_timers import WaitingTimers, doubt_if_held
 from everyway.reports.frontier_verdict import describe_outcome
 
 ENGINES = [{}, {"engine": "reference"}, {"reduce": True}, {"search": "dfs"}]
@@ -105,35 +106,16 @@ def test_a_counter_keeps_an_unrelated_timer_waiting(bound, options):
     assert_undecided(check(Bounded(bound=bound), silent, **options))
 
 
-@frozen
-class Doubler(Node):
-    peer: str
-    has_begun: bool = durable(False)
-
-    @choice
-    def begin(self):
-        if not self.has_begun:
-            return self.become(has_begun=True).send(self.peer, Beat())
-
-    @on(Beat)
-    def double(self):
-        return self.stay().send(self.peer, Beat()).send(self.peer, Beat())
-
-
-@pytest.mark.parametrize(
-    ("others", "bound", "has_advice"),
-    [
-        ({"a": Doubler("b"), "b": Doubler("a")}, "messages=2", False),
-        ({"source": Counter()}, "source.count=2", True),
-    ],
-    ids=["messages", "counter"],
-)
-def test_a_cap_is_advised_only_if_a_counter_grows(others, bound, has_advice):
-    class Growing(Protocol):
+@pytest.mark.parametrize(("bound", "has_advice"), [("messages=2", False), ("N0.count=2", True)])
+def test_a_cap_is_advised_only_if_a_counter_grows(bound, has_advice):
+    class Unbounded(Protocol):
         def nodes(self):
-            return {"alarm": Alarm(), **others}
+            return Bounded().nodes()
 
-    [verdict] = check(Growing(), silent, bound=bound).verdicts
+    report = check(Unbounded(), silent, bound="N0.count=2")
+    timers = WaitingTimers(dict.fromkeys(report.statistics.waiting_timers))
+    system = Check.of(Unbounded(), silent, bound=bound).system
+    verdict = doubt_if_held(Verdict(silent, Outcome.HOLDS), system, report.search, timers)
     assert (verdict.why.partition(",")[0], "min(n + 1, 3)" in verdict.why) == (REASON, has_advice)
 
 
