@@ -2,6 +2,7 @@
 
 import io
 import os
+import shlex
 import subprocess
 import sys
 
@@ -73,6 +74,24 @@ def test_a_full_disk_is_reported_in_one_line(words):
     with open("/dev/full", "w") as full:
         done = python("-m", "everyway", *words.split(), stdout=full)
     assert (done.returncode, done.stderr) == (2, "error: cannot write the output: No space left on device\n")
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform == "win32", reason="needs a POSIX shell")
+@pytest.mark.parametrize(
+    ("words", "code"),
+    [
+        ("check missing.py 2>&-", 2),
+        ("check 2pc --no-such-option 2>&-", 2),
+        ("check 2pc --crashes 1 -p agreement <&- >&- 2>&-", 0),
+        ("check 2pc --quick --on 1 --max-work 1 -p agreement <&- 2>&-", 0),
+        ("history - <&-", 2),
+    ],
+)
+def test_closed_streams_do_not_change_the_exit_code(words, code):
+    command = f"{shlex.quote(sys.executable)} -P -m everyway {words}"
+    done = subprocess.run(command, shell=True, capture_output=True, text=True)
+    assert (done.returncode, "Traceback" in done.stderr) == (code, False)
 
 
 def test_a_command_that_saves_files_writes_to_a_pipe_at_once(capsys):

@@ -1,6 +1,5 @@
 """``never ran`` names the conditions of promises that no state evaluates."""
 
-import logging
 import subprocess
 import sys
 
@@ -139,7 +138,7 @@ def test_the_automatic_search_names_only_the_conditions_that_no_single_fault_rea
 
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
 def test_an_assertion_logs_the_conditions_that_none_of_its_faults_reaches(assertion, monkeypatch, caplog):
-    monkeypatch.setattr(logging.getLogger("everyway"), "filters", [])  # the plugin would take the records
+    monkeypatch.setattr("everyway.testing.printers", [])  # as without the plugin
     after_crash = always(lambda world: world.is_up("worker") or world["worker"].rows <= 15)
     assertion(Job(), [promise(statement, "Done"), after_crash], crashes=1, strict=True)
     assert caplog.messages == [f"{line_of(statement, 2)} never ran"]
@@ -149,6 +148,9 @@ def test_an_assertion_logs_the_conditions_that_none_of_its_faults_reaches(assert
 def test_pytest_names_the_line_once_and_fails_no_test(tmp_path):
     (tmp_path / "test_it.py").write_text(
         "from everyway.testing import assert_holds, load_module\n"
+        "import logging.config\n"
+        "logging.config.dictConfig({'version': 1})\n"  # this disables all loggers
+        "logging.disable()\n"
         f"job = load_module({__file__!r})\n"
         "def test_a(): assert_holds(job.Job(), job.promise(job.statement, 'done'), crashes=0)\n"
         "def test_b(): assert_holds(job.Job(), job.promise(job.statement, 'Done'), crashes=0)\n"
