@@ -79,6 +79,7 @@ Examples:
   everyway check path/to/model.py
   everyway learn tutorial
 
+Without options, `check` tries all kinds of faults, which can take minutes.
 To check an application with pytest, see `everyway learn races`."""
 _OTHER_NAMES = {
     "--help": "help",

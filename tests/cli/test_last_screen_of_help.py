@@ -35,4 +35,11 @@ def test_the_language_ends_with_the_first_pages(everyway, terminal):
 
 def test_piped_output_has_no_such_ending(everyway):
     assert everyway("learn").stdout == page() + "\n"
-    assert everyway("list").stdout.endswith("to check one.\n")
+    assert "The classics: 2pc" not in everyway("list").stdout
+
+
+def test_the_list_recommends_a_quick_command(everyway):
+    assert everyway("list").stdout.splitlines()[-2:] == [
+        "Next: `everyway show 2pc`, or `everyway check 2pc --crashes 1`.",
+        "Without options, `check` tries all kinds of faults, which can take minutes.",
+    ]

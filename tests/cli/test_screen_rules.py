@@ -184,7 +184,19 @@ def test_the_diagram_shows_the_run_that_was_printed_during_the_search(everyway, 
 @pytest.mark.parametrize(("options", "has_hint"), [([], True), (["--variant", "textbook"], False)])
 def test_three_phase_commit_points_to_its_commonly_taught_version(everyway, options, has_hint):
     text = everyway("check", "3pc", "--on", 1, "--max-work", 0.01, "-p", "commit-validity", *options).stdout
-    assert ("--variant textbook is the commonly taught one" in text) == has_hint
+    assert ("(Skeen's; the simpler --variant textbook fails on 1 loss)" in text) == has_hint
+
+
+@pytest.mark.parametrize(
+    ("options", "code", "version"),
+    [
+        ([], 0, "Skeen's; the simpler --variant textbook fails on 1 loss"),
+        (["--variant", "textbook"], 1, None),
+    ],
+)
+def test_a_pass_of_three_phase_commit_names_the_version_that_fails(everyway, options, code, version):
+    result = everyway("check", "3pc", "--losses", "1:abort", "-p", "agreement", *options)
+    assert (result.exit_code, section(result.stdout, "version")) == (code, version)
 
 
 def test_a_note_is_printed_above_a_live_display():
