@@ -92,11 +92,8 @@ function go(to, isAsking = false, isQuiet = false) {
   if (isAsking && isNarrow()) $('side').classList.add('open')
 }
 
-/** Move one row forward or back. A fold counts as one row. */
-function move(by) {
-  const fold = foldAt(position + by)
-  go(fold ? (by > 0 ? fold[1] : fold[0] - 1) : position + by)
-}
+/** Move one step forward or back. */
+const move = (by) => go(position + by)
 
 /** Take a step that is enabled in the selected state, and discard the rest of the reader's run. */
 async function take(edge) {
@@ -146,7 +143,7 @@ function show(isQuiet) {
   $('walk').replaceChildren(...(isLost ? [el('span', {}, commonSteps() ? `You left the run after step ${commonSteps()}.` : 'You are choosing the steps.'), el('button', { class: 'more', onclick: () => back() }, commonSteps() ? 'Back to it' : 'Show the run that was found')] : []))
   const columns = placeColumns(visited, steps)
   drawStory(visited, steps)
-  drawPicture(visited, steps, { ...columns, ...measureRows(steps) })
+  drawPicture(visited, steps, { ...columns, ...measureRows() })
   drawDetail(visited, steps)
   drawDock()
   drawHead(visited)

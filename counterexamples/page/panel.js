@@ -24,8 +24,6 @@ function drawStory(visited, steps) {
   const { exit, times, specification, loop, read = [], stepNotes = {} } = promise()
   const isFound = !isOffTrace()
   $('story').replaceChildren(...steps.map((step, at) => {
-    const fold = foldAt(step.number)
-    if (fold) return fold[0] === step.number ? foldedRow(...fold) : ''
     const ways = waysOut(visited, at).length, isNow = step.number === position
     const changes = names.length ? [] : changesOf(step).sort((a, b) => read.includes(b[1]) - read.includes(a[1]))
     // A write of the value that was there already is listed only where it is blamed.
@@ -42,7 +40,7 @@ function drawStory(visited, steps) {
         el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),
         writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (note ? 'blamed' : 'written') }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now)))),
-        isRepeated && at === repeatsAfter() && el('span', { class: 'again' }, loop === null ? 'repeats' : 'repeats for ever')),
+        isRepeated && at === repeatsAfter() && el('span', { class: 'again' }, loop === null ? 'repeats' : 'repeats forever')),
       note && names.length > 0 && el('p', { class: 'reason below', 'aria-hidden': 'true' }, note),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),
@@ -57,14 +55,6 @@ function drawStory(visited, steps) {
 function conclusion() {
   const { notes, ending } = promise()
   return [ending, ...notes].filter(Boolean).map((note) => el('p', { class: 'note' }, note))
-}
-
-/** Return the row of a fold, which opens on a click. */
-function foldedRow(first, last, words) {
-  const open = () => { unfolded.add(first); go(first) }
-  const classes = ['row', position === last && 'now', first > position && 'later'].filter(Boolean)
-  return el('li', { class: classes.join(' ') }, el('button', { class: 'pick fold', 'aria-expanded': 'false', onclick: open },
-    el('span', { class: 'number' }, '+'), el('span', { class: 'text' }, el('span', { class: 'say' }, words))))
 }
 
 const violationIcon = () => (promise().mark === '!' ? 'exclamation' : 'cross')

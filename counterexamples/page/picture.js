@@ -85,15 +85,15 @@ function placeColumns(visited, steps) {
 }
 
 /** Return the vertical coordinates of the diagram. Rows grow with their text, so they are measured once it is there. */
-function measureRows(steps) {
-  const rows = rowsOf(steps), items = [...$('story').children]
+function measureRows() {
+  const items = [...$('story').children]
   const bottoms = [0, ...items.map((item) => item.offsetTop + item.offsetHeight)]
   // On phones a source line stands below the mark.
   const middles = [0, ...items.map((item) => {
     const button = item.querySelector('.pick')
     return item.offsetTop + button.offsetTop + (isNarrow() ? 33 : button.offsetHeight / 2)
   })]
-  return { bottom: bottoms.at(-1), y: (number) => middles[rows[number]], below: (number) => bottoms[rows[number]] }
+  return { bottom: bottoms.at(-1), y: (number) => middles[number], below: (number) => bottoms[number] }
 }
 
 function drawPicture(visited, steps, grid) {
@@ -101,15 +101,14 @@ function drawPicture(visited, steps, grid) {
   $('lanes').replaceChildren(
     ...data.nodes.map((node, at) => el('div', { class: 'lane', style: `left:${grid.x(at)}px;width:${grid.column - 4}px` }, el('b', {}, node.id), el('span', {}, [node.role, promise().roles?.[node.id]].filter(Boolean).join(': ')))),
     ...(grid.variables ? [el('div', { class: 'writes-head' }, data.writesHeading)] : []),
-    ...(grid.hasWaysOut ? [el('div', { class: 'ways-head' }, 'safe', el('br'), 'steps')] : []))
+    ...(grid.hasWaysOut ? [el('div', { class: 'ways-head' }, 'ways to', el('br'), 'avoid it')] : []))
   if (!names.length) return $('picture').replaceChildren()
 
   const reach = {}
-  const shown = steps.filter((step) => !foldAt(step.number))
-  const marks = marksOf(shown, grid, reach)
+  const marks = marksOf(steps, grid, reach)
   $('picture').replaceChildren(
     ...partitionSidesOf(steps, grid), ...loopOf(steps, grid), ...lifelinesOf(visited, steps, grid),
-    ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...stoppedOf(shown, grid), ...marks, ...notesOf(shown, grid),
+    ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...stoppedOf(steps, grid), ...marks, ...notesOf(steps, grid),
     ...(position < steps.length
       ? [el('rect', { class: position < taken.length ? 'veil' : 'veil thin', x: grid.text - 5, y: grid.below(position), width: grid.width - grid.text - grid.right + 9, height: grid.bottom - grid.below(position) + 2 })]
       : []))
@@ -168,7 +167,6 @@ function lifelinesOf(visited, steps, grid) {
   for (let node = 0; node < names.length; node++) {
     let since = 0
     const add = (last, isEnd) => {
-      if (since && !isEnd && grid.y(last) === grid.y(since)) return void (since = last) // within a fold
       const state = visited[since], isUp = state.up[node] === '1'
       found.push(el('line', {
         class: isUp ? 'life' : 'life down', x1: grid.x(node), x2: grid.x(node), y1: since ? grid.y(since) : 2,
@@ -222,7 +220,7 @@ function marksOf(steps, grid, reach) {
 /** Messages wait on their tracks, and cross over in the rows in which they arrive. */
 function messagesOf(steps, grid, reach) {
   const lines = [], labels = []
-  for (const item of withTracks(messagesIn(steps)).filter((one) => !foldAt(one.end) && one.end !== one.sent)) {
+  for (const item of withTracks(messagesIn(steps)).filter((one) => one.end !== one.sent)) {
     const [from, to, , words] = data.messages[item.message]
     const sender = place[from], receiver = place[to]
     if (!item.end) {

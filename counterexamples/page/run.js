@@ -72,24 +72,6 @@ function commonSteps() {
   return same
 }
 
-/** The folds that the reader has opened, by their first steps. */
-const unfolded = new Set()
-
-/**
- * Return the collapsed folds as their first and last steps. The fold with the selected step is open, and the reader's
- * own runs are never folded.
- */
-const folds = () => (isOffTrace() ? [] : promise().folds.filter(([first, last]) => !unfolded.has(first) && (position < first || position >= last)))
-
-const foldAt = (number) => folds().find(([first, last]) => first <= number && number <= last)
-
-/** Return the row of each step by its number; the start is row 0. */
-function rowsOf(steps) {
-  const rows = [0]
-  for (const { number } of steps) rows.push(rows.at(-1) + ((foldAt(number)?.[0] ?? number) === number))
-  return rows
-}
-
 /** Return the distance to a violation after a step; 0 if the step itself violates a step property. */
 const distanceAfter = ([, target, breaks]) => (breaks?.includes(tab) ? 0 : distance(target))
 
