@@ -25,7 +25,7 @@ from everyway.language.node import Node, Process
 from everyway.language.step import LATER, Step
 from everyway.support.errors import ModelError, Place
 
-_NODE_METHODS = frozenset({"become", "send", "stay", "call", "answer"})
+_NODE_METHODS = frozenset({"become", "send", "stay", "call", "answer", "hang_up"})
 """The methods of a node that return a step."""
 _REMOVING = frozenset({"pop", "popleft", "popitem", "setdefault", "next", "heappop"})
 """Functions that are called for their effect on a container, although they return an item."""
