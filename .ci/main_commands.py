@@ -25,7 +25,7 @@ COMMANDS = [
     ("everyway check 2pc --crashes 1 --diagram a.png --graph b.svg --report c.html", 1, "violated in", None),
     ("everyway check 2pc --crashes 1 --diagram a.pdf", 1, "violated in", "typst"),
     ("everyway check 2pc --participants 3 --crashes 0 --checkpoint saved --max-states 20", 3, "resume", None),
-    ("everyway resume saved --max-states 100000", 0, "5 hold", None),
+    ("everyway resume saved --max-states 100000", 0, "All 5 promises hold", None),
     ("everyway conform 2pc --role participant", 0, "everyway-tests/1", None),
     ("everyway prove paxos --variant adopt-any", 1, "adopt-any", None),
     ("everyway prove --model 2pc -p agreement", 0, "proved for", None),

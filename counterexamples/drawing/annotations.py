@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from everyway.counterexamples.explaining.headline import describe_round, format_steps
 from everyway.counterexamples.runs.continuation import continued
-from everyway.counterexamples.trace import Trace
+from everyway.counterexamples.trace import RootCause, Trace
 from everyway.counterexamples.wording.modelled_network import split_notes
 from everyway.counterexamples.wording.sentences import capitalized
 from everyway.support.naming import enumerated
@@ -20,11 +20,7 @@ CONTINUATION_HEADING = "What happens next, for example:"
 
 def step_notes(trace: Trace) -> dict[int, str]:
     """Return the note of each step that pictures mark, by step number."""
-    needs = "This run needs" if trace.stall else "The violation needs"
-    notes = {
-        cause.step: f"{needs if cause.is_fault else 'Cause:'} {cause.text.removesuffix('.')}."
-        for cause in trace.root_causes
-    }
+    notes = {cause.step: _describe_cause(cause, trace) for cause in trace.root_causes}
     split = split_notes(trace)
     notes = split | notes
     if trace.divergence and trace.divergence.note:
@@ -42,6 +38,13 @@ def step_notes(trace: Trace) -> dict[int, str]:
         effect = "The timeout keeps waiting." if trace.starves_timer else effect
         notes[last] = f"{notes[last]} {effect}" if last in notes else effect
     return notes
+
+
+def _describe_cause(cause: RootCause, trace: Trace) -> str:
+    text = cause.text.removesuffix(".")
+    if not cause.is_fault:
+        return f"Cause: {text}."
+    return f"This run needs {text}." if trace.stall else f"Without {text}, the promise holds in this run."
 
 
 def _refusal_notes(trace: Trace) -> dict[int, str]:
@@ -83,7 +86,7 @@ def frame_of(trace: Trace) -> Frame:
     if trace.lasting:
         notes += (f"In this run, {trace.lasting}.",)
     if trace.variant:
-        notes += (f"This variant — {trace.variant}",)
+        notes += (trace.variant,)
     if trace.stall:
         ending = "Undecided: progress may still come later."
         if trace.starves_timer:
@@ -118,7 +121,7 @@ def describe_ending(trace: Trace) -> str:
         return f"{capitalized(describe_round(trace.round))}."
     if whole.repeated:
         steps = format_steps(whole.repeated[0], whole.repeated[-1]).capitalize()
-        return f"{steps} for ever." + (" No other order of steps reaches the goal." if is_trap else "")
+        return f"{steps} forever." + (" No other order of steps reaches the goal." if is_trap else "")
     if whole.loop is not None:
         if is_trap:
             return "Nothing more happens: the wait never ends."
@@ -126,7 +129,7 @@ def describe_ending(trace: Trace) -> str:
         faults = [f"{node} down" for node in trace.initial if not end.is_up(node)]
         if trace.lifelines and end.is_partitioned:
             faults.append("the network split")
-        return "The run can stay here for ever" + (f", with {enumerated(faults)}." if faults else ".")
+        return "The run can stay here forever" + (f", with {enumerated(faults)}." if faults else ".")
     if trace.starves_timer:
         return "The run goes on, and the timeout keeps waiting."
     if is_trap and trace.stall:

@@ -110,7 +110,7 @@ class _Writer:
 
     def _describe_repetition(self) -> str:
         if self.trace.round is None:
-            return "for ever"
+            return "forever"
         growth = self.trace.round.growth
         return _label([f"while {growth}" if growth else "without progress"])
 

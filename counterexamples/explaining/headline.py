@@ -129,10 +129,10 @@ def describe_unmet_goal(comparison: str, states: Sequence[Any], position: int) -
 
 
 def describe_loop(loop: int, steps: int) -> str:
-    """Describe how a lasso goes on, e.g. "steps 5 to 8 repeat for ever"."""
+    """Describe how a lasso goes on, e.g. "steps 5 to 8 repeat forever"."""
     if loop < steps:
-        return f"{format_steps(loop + 1, steps)} for ever"
-    return "the system can stay idle for ever" + (f" after step {steps}" if steps else "")
+        return f"{format_steps(loop + 1, steps)} forever"
+    return "the system can stay idle forever" + (f" after step {steps}" if steps else "")
 
 
 def describe_round(repeated: Round) -> str:
@@ -145,7 +145,8 @@ def _describe_lasso(violation: Broken | None, end: Any, loop: int, steps: int, c
     """Describe the violation of a liveness property: the loop, or the state in which the run stops."""
     when = describe_loop(loop, steps)
     if violation is not None and violation.reason:
-        return _full_stop(f"{capitalized(violation.reason, _names(end))}: {when}")
+        reason = capitalized(violation.reason, _names(end))
+        return _full_stop(f"{reason}: {when}" if loop < steps else reason)
     if comparison:
         return f"{comparison}; {when}."
     rest = f", in this state: {_describe(end)}" if loop == steps else ""
@@ -157,7 +158,7 @@ def describe_miss(steps: int, loop: int | None, comparison: str) -> str:
     if loop is None:
         ending = f"This run goes on beyond step {steps}"
     elif loop < steps:
-        ending = f"In this run, {format_steps(loop + 1, steps)} for ever"
+        ending = f"In this run, {format_steps(loop + 1, steps)} forever"
     else:
         ending = f"This run stops after step {steps}" if steps else "No step is possible at the start"
     return _full_stop(f"{ending}; {comparison}" if comparison else ending)

@@ -135,7 +135,8 @@ def save_trace_pictures(
     for path in options.diagram:
         if trace is not None:
             save(trace, path, _theme(options))
-            lines.append(f"saved {path}: {_describe_run(trace)}")
+            is_known = trace.is_violation and not trace.is_unconfirmed  # the report has its headline
+            lines.append(f"saved {path}" if is_known else f"saved {path}: {_describe_run(trace)}")
     if options.diagram and not lines:
         typer.echo(NOTHING_TO_DRAW, err=True)
     for path in options.graph:

@@ -152,7 +152,7 @@ def _hides_recovery(frontier: Frontier, standing: Standing) -> bool:
 def describe_repairs(*, restarts: bool, heals: bool) -> tuple[str, str]:
     """Return what fair repairs assume, and the beginning of a sentence about the runs that they exclude."""
     if restarts and heals:
-        return "crashed nodes restart and partitions heal", "Faults that last for ever are then"
+        return "crashed nodes restart and partitions heal", "Faults that last forever are then"
     if restarts:
         return "crashed nodes restart", "A node that stays down is then"
     return "partitions heal", "A partition that lasts is then"

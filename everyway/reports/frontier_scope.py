@@ -9,6 +9,7 @@ import textwrap
 from collections.abc import Iterator
 
 from everyway.automatic.frontier.frontier import Ending, Frontier, Standing, plural
+from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
 from everyway.explorer.verdict import EARLY_HEAL
@@ -16,7 +17,7 @@ from everyway.invariants.machinery.property import PropertyKind
 from everyway.support.naming import enumerated
 
 from .frontier_table import legend, rows
-from .frontier_verdict import describe_outcome
+from .frontier_verdict import describe_ending
 from .frontier_wording import (
     also_tried,
     describe_design,
@@ -34,10 +35,8 @@ MAX_LINES = 3
 TEXT_WIDTH = 68
 """The room beside the longest label, in 80 columns."""
 _TIME_WAS_UP = "the rest of the search: the time was up"
-_SHORT_REPAIRS = {
-    "every crashed node eventually restarts": "nodes restart",
-    "every partition eventually heals": "partitions heal",
-}
+_RESTARTS, _HEALS = "every crashed node eventually restarts", "every partition eventually heals"
+_REWORDED_REPAIRS = {"partitions can heal": "progress may wait until a partition heals"}
 
 
 def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: bool) -> dict[str, list[str]]:
@@ -55,20 +54,22 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
             "assumes": [*describe_design(frontier), *assumptions],
         }
     sections = {
-        "assumes": ["; ".join(assumptions)] if assumptions else [],
+        "assumes": assumptions,
         "not tried": list(skipped_searches(frontier)),
     }
     if frontier.mistakes or frontier.unconfirmed:
         return sections
     # An exempt node is usually also the reason why some faults cannot occur.
     sections["faults"] = list(exempt_nodes(frontier)) or impossible_faults(frontier)
-    # An assumption is never cut. The reasons, the reminder of --quick and the further checks make room for it.
+    # An assumption is never cut. The reasons and the further checks make room for it.
     if _count_lines(sections) > MAX_LINES:
         absent = enumerated([plural(kind) for kind in frontier.impossible])
-        sections["faults"] = [f"{absent} never occurred; -v says why"] if impossible_faults(frontier) else []
+        sections["faults"] = (
+            [f"{absent} have no column, as none occurred; -v says why"] if impossible_faults(frontier) else []
+        )
     if _count_lines(sections) < MAX_LINES and not frontier.scope.undecided:
         is_late = frontier.ended_by is Ending.MAX_SECONDS and not frontier.skipped_faults
-        sections["not tried"] += [_TIME_WAS_UP] if is_late else skipped_by_quick(frontier)
+        sections["not tried"] += [_TIME_WAS_UP] if is_late else []
         sections["also tried"] = list(also_tried(frontier))
     return sections
 
@@ -79,16 +80,19 @@ def _count_lines(sections: dict[str, list[str]]) -> int:
 
 def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: bool) -> Iterator[str]:
     """Yield the rules on which the passes rest, except those that the title or the ending states."""
-    ending = describe_outcome(frontier)
+    ending = describe_ending(frontier)
     passed = [one.property for one in frontier.standings if is_verbose or _has_claim(frontier, one)]
-    yield from describe_restrictions(frontier.check, frontier.findings, passed, is_short=not is_verbose)
+    yield from describe_restrictions(
+        frontier.check, frontier.findings, passed, is_short=not is_verbose, is_verbose=is_verbose
+    )
     reworded = [] if is_verbose else [FAIR_REPAIRS, EARLY_HEAL]
     yield from other_assumptions(
-        [one for one in frontier.findings if one.code not in (SEARCH_BOUNDED, *reworded)]
+        [one for one in frontier.findings if one.code not in (SEARCH_BOUNDED, *reworded)],
+        with_advice=is_verbose and not any(bug.verdict.path for bug in frontier.mistakes),
     )
     if not passed:
         return
-    if not is_verbose:
+    if not is_verbose and any(prop.kind in REPAIRABLE for prop in passed):
         yield from _repairs(frontier)
     if frontier.bound and not is_bound_in_title and f"while {frontier.bound}" not in ending:
         yield str(frontier.bound)
@@ -111,8 +115,8 @@ def _has_claim(frontier: Frontier, standing: Standing) -> bool:
 def _repairs(frontier: Frontier) -> list[str]:
     """Return the restarts and heals on which progress relies. A limit on when a partition heals replaces the rule."""
     texts = [finding.text for finding in frontier.findings if finding.code == FAIR_REPAIRS]
-    clauses = [_SHORT_REPAIRS.get(clause, clause) for text in texts for clause in text.split(", and ")]
+    clauses = [_REWORDED_REPAIRS.get(clause, clause) for text in texts for clause in text.split(", and ")]
     repaired = [standing.with_repairs for standing in frontier.standings if standing.with_repairs is not None]
     limits = [str(one.early_heal) for one in (*frontier.standings, *repaired) if one.early_heal]
-    is_stated = {"partitions heal": bool(limits), "nodes restart": "excluded" in legend(frontier)}
+    is_stated = {_HEALS: bool(limits), _RESTARTS: "excluded" in legend(frontier)}
     return [clause for clause in dict.fromkeys([*clauses, *limits]) if not is_stated.get(clause)]

@@ -20,7 +20,9 @@ def excuse_assumptions(holding: Iterable[Property], faults: Iterable[str]) -> It
         excuses = [need for need in needs_of(promise) if isinstance(need, Excuse)]
         cases = dict.fromkeys(excuse.case for excuse in excuses if kinds.intersection(excuse.faults))
         if cases:
-            names_by_cases.setdefault(" or ".join(cases), []).append(f"'{promise.name}'")
+            names_by_cases.setdefault(" or ".join(cases).replace(" or if ", " or "), []).append(
+                f"'{promise.name}'"
+            )
     for text, names in names_by_cases.items():
-        asks = "asks" if len(names) == 1 else "ask"
-        yield Finding(STATES_EXCUSED, f"{enumerated(names)} {asks} nothing {text}", is_assumption=True)
+        verb = "is" if len(names) == 1 else "are"
+        yield Finding(STATES_EXCUSED, f"{enumerated(names)} {verb} not required {text}", is_assumption=True)

@@ -54,7 +54,7 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     assert "known limit: broken by 1 duplicate, 4 steps:" in result.stdout
     assert "the model declares that its promises need not survive duplicates\n" in result.stdout
     assert " ".join(result.stdout.split()).endswith(
-        '1 duplicate breaks "no money from nowhere", as the model declares; nothing else was found.'
+        '1 duplicate breaks "no money from nowhere"; no unexpected violation was found.'
     )
     assert "transfer.py --variant careful --duplicates 1 -p no-money-from-nowhere" in " ".join(
         result.stdout.replace("'", "").replace("\\\n", "").split()
@@ -124,7 +124,7 @@ def test_climb_starts_at_the_given_bounds(everyway, transfer):
 
 
 def test_a_bound_selects_a_single_check(everyway, transfer):
-    assert "1 holds without faults (all " in everyway("check", transfer, "--crashes", "0").stdout
+    assert "The promise holds without faults (all " in everyway("check", transfer, "--crashes", "0").stdout
 
 
 def test_invalid_and_incompatible_options_are_refused(everyway, transfer):

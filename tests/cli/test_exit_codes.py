@@ -19,7 +19,7 @@ from everyway.explorer.engines.tables.search import TableSearch
 def test_zero_when_everything_holds(everyway):
     result = everyway("check", "2pc", "--crashes", "0")
     assert result.exit_code == 0
-    assert "5 hold without faults (all 39 states, " in result.stdout
+    assert "All 5 promises hold without faults (all 39 states, " in result.stdout
     assert result.stderr == ""
 
 

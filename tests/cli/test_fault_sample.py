@@ -80,7 +80,7 @@ def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everywa
     assert "are of the check without faults" in result.stdout
     *_, verdict, command, _ = result.stdout.replace("\\\n", "").splitlines()
     answer, warning = result.stdout.split("\nWarning: ")
-    assert "\n✓ once\n1 holds without faults" in answer
+    assert "\n✓ once\nThe promise holds without faults" in answer
     assert "! once: violated by 1 duplicate in 3 steps" in warning
     assert "✗" not in result.stdout
     assert verdict == "To check and draw it:"

@@ -90,20 +90,18 @@ def test_a_known_limit_of_the_library_has_no_run_if_most_nodes_are_down(
     text = report(everyway, promise)
     assert (f"! {promise}: violated by" in text) == is_drawn
     assert ("To draw this run" in text) == is_drawn
-    assert f'Known limit: {limit} "{promise}", as the model declares; ' in " ".join(text.split())
+    assert f'Known limit: {limit} "{promise}"; ' in " ".join(text.split())
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("is_known_wrong", "drawn"), [(False, "! all up"), (True, "✗ few")])
-def test_a_library_model_draws_one_run_if_a_bug_follows_a_known_limit(
-    everyway, monkeypatch, is_known_wrong, drawn
-):
+@pytest.mark.parametrize(("is_known_wrong", "drawn"), [(False, ["! all up", "✗ few"]), (True, ["✗ few"])])
+def test_a_bug_that_follows_a_known_limit_is_drawn(everyway, monkeypatch, is_known_wrong, drawn):
     monkeypatch.setattr("everyway.explorer.check.Check.is_of_library_model", True)
     monkeypatch.setattr(
         "everyway.cli.frontier_summary.explain_variant", lambda _: Explanation("", is_known_wrong)
     )
     text = report(everyway, "all up", "few")
-    assert re.findall(r"^(.*): violated ", text, re.MULTILINE) == [drawn]
+    assert re.findall(r"^(.*): violated ", text, re.MULTILINE) == drawn
     assert text.endswith('Bug found: "few" is broken without faults (members = 4).\n')
 
 
@@ -120,7 +118,8 @@ class Fragile(Protocol):
 def test_the_ending_names_only_the_smallest_declared_limit(everyway):
     text = everyway("check", f"{__file__}:Fragile", "--on", 1, "--quick").stdout
     assert " ".join(text.split()).endswith(
-        'Known limit: 1 partition breaks "whole", as the model declares; nothing else was found.'
+        'Known limit: 1 partition breaks "whole"; no unexpected violation was found. '
+        "--quick skipped mixed faults."
     )
 
 

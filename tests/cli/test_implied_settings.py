@@ -56,7 +56,7 @@ NAME_FAULTS = "Name the faults too, such as --crashes 1 --losses 1 --duplicates 
 
 def test_an_undecided_verdict_says_that_no_fault_was_tried(everyway):
     output = " ".join(everyway("check", "2pc", "--max-depth", 2, "-p", "agreement").stdout.split())
-    assert "1 undecided without faults" in output
+    assert "1 promise undecided without faults" in output
     assert output.endswith(f"; no fault was tried: --max-depth selects one check. {NAME_FAULTS}")
 
 

@@ -97,7 +97,7 @@ def test_a_small_space_is_drawn_without_a_counterexample_and_the_limit_is_stated
     assert "more than 100 states" in everyway(*arguments, 1).stderr
     assert not (tmp_path / "g.gv").exists()
     assert "g.gv: all 72 states" in everyway(*arguments, 0).stdout
-    assert "one run, because" in everyway(*BLOCKING, "--graph", tmp_path / "g.gv").stdout
+    assert "only the states of this run, because" in everyway(*BLOCKING, "--graph", tmp_path / "g.gv").stdout
 
 
 def test_a_plain_system_is_drawn_too(everyway, tmp_path, jugs):

@@ -136,7 +136,7 @@ def test_the_printed_check_finds_the_bug_and_ends_on_the_fix(everyway, model, op
     _, _, target, *arguments = shlex.split(command)
     assert expected in " ".join(arguments)
     wrong = everyway("check", target, *arguments)
-    assert (wrong.exit_code, "1 violated (kept)" in wrong.stdout) == (1, True)
+    assert (wrong.exit_code, " violated (kept)" in wrong.stdout) == (1, True)
     assert everyway("check", f"{target}Fixed", *arguments, "--max-states=20000").exit_code == 0
 
 

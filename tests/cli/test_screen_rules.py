@@ -26,6 +26,9 @@ from everyway import (
 from everyway.cli import automatic_search, frontier_grid, summary
 from everyway.cli.progress import print_note
 from everyway.counterexamples.replaying import replay
+from everyway.explorer import Finding
+from everyway.explorer.mistakes.awaited_choices import TIMEOUT_WAITED
+from everyway.reports.scope import other_assumptions
 
 
 class Ping(Message): ...
@@ -116,10 +119,34 @@ def section(text, label):
 
 def test_a_known_limit_and_an_excluded_cell_are_explained(everyway):
     text = report(everyway, "Modest")
-    assert section(text, "! means") == "the model excuses losses and crashes; -v draws a failing run"
+    assert section(text, "! means") == "the model is not designed to survive these faults; -v shows a run"
     assert section(text, "excluded") == "crashes without restart: every crashed node is assumed to restart"
-    assert section(text, "assumes") == "timeouts outlast message delays; partitions heal"
+    assert "\nassumes   timeouts outlast message delays\n          every partition eventually heals\n" in text
     assert (section(text, "~ means"), section(text, "more")) == (None, None)
+
+
+def test_a_quick_pass_says_what_it_skipped(everyway):
+    ending = report(everyway, "Lossy", "-p", "was-sent").splitlines()[-1]
+    assert re.fullmatch(r"No bug found\. --quick skipped (most )?mixed faults\.", ending)
+    assert "--quick skipped" not in report(everyway, "Silent")
+
+
+@pytest.mark.parametrize(("options", "is_named"), [([], False), (["-v"], True)])
+def test_the_nodes_that_a_library_promise_skips_are_named_only_if_verbose(everyway, options, is_named):
+    text = everyway("check", "outbox", "--crashes", "0", *options).stdout
+    assert ("P and B have no `delivered_items`" in text) == is_named
+
+
+def test_an_assumption_can_be_stated_without_its_advice():
+    waited = Finding(
+        TIMEOUT_WAITED, "timeouts wait for the choice ping; to let them fire first, ...", is_assumption=True
+    )
+    other = Finding("library-impure", "it calls time(); only one result was explored", is_assumption=True)
+    assert other_assumptions([waited, other]) == [waited.text, other.text]
+    assert other_assumptions([waited, other], with_advice=False) == [
+        "timeouts wait for the choice ping",
+        other.text,
+    ]
 
 
 def test_a_table_without_such_marks_has_no_legend(everyway):
@@ -138,7 +165,7 @@ def test_the_reason_why_faults_are_absent_is_cut_before_an_assumption(everyway, 
     assert "can_crash = False" in section(report(everyway, "Reliable"), "faults")
     monkeypatch.setattr("everyway.reports.frontier_scope.MAX_LINES", 1)
     text = report(everyway, "Reliable")
-    assert section(text, "faults") == "crashes and restarts never occurred; -v says why"
+    assert section(text, "faults") == "crashes and restarts have no column, as none occurred; -v says why"
     assert section(text, "assumes") == "timeouts outlast message delays"
 
 

@@ -28,7 +28,7 @@ def test_the_report_of_a_simulation(everyway):
         "          fault rate 0.1\n"
         "          a violating walk is shrunk; a shorter schedule may exist, and\n"
         "          `everyway check` would find it\n"
-        "1 violated (non-blocking), 3 undecided, 1 holds with crashes ≤ 1 (287 states)\n"
+        "1 of 5 violated (non-blocking), 3 undecided with crashes ≤ 1 (287 states)\n"
     )
     verbose = everyway("simulate", "2pc", "--crashes", "1", "--walks", "500", "-qv").stdout
     assert "walked    500 walks, 3,175 steps, the longest 8\n" in verbose
@@ -170,5 +170,5 @@ def test_a_terminated_walk_can_violate_a_liveness_property(everyway):
     result = everyway("simulate", "ring-election", "-p", "all-know-at-last", "--losses", "1", "--walks", "50")
     assert result.exit_code == 1
     assert "all know at last: violated in 6 steps" in result.stdout
-    assert "an stay idle for ever after step 6" in " ".join(result.stdout.split())
+    assert "P1 never learns who leads." in result.stdout
     assert "premise" not in result.stdout

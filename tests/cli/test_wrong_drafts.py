@@ -131,7 +131,7 @@ def test_the_run_to_a_missed_goal_does_not_take_an_early_exit(report):
 
 def test_a_run_that_circles_has_its_loop(report):
     source = DRAFT.replace('state="done"', 'state="idle"').replace("self.token + 1", "self.token")
-    assert re.search(r"never reached. In this run, steps \d+ to \d+ repeat for ever", report(source))
+    assert re.search(r"never reached. In this run, steps \d+ to \d+ repeat forever", report(source))
 
 
 def test_a_missed_goal_has_a_timed_run_under_its_own_key(report):

@@ -179,7 +179,7 @@ def test_a_condition_that_hides_the_fields_goes_into_a_note(predicate, condition
         (
             leads_to(lambda w: w["A"].sent, lambda w: w["B"].pings == 2, name="p"),
             "“w['B'].pings == 2” never becomes true (B.pings = 1): "
-            "the system can stay idle for ever after step 3.",
+            "the system can stay idle forever after step 3.",
             ("Premise after step 1: A.sent = True.",),
             ["step 2: B.pings = 1 (no later step changed it)"],
         ),
@@ -187,7 +187,7 @@ def test_a_condition_that_hides_the_fields_goes_into_a_note(predicate, condition
             eventually(lambda w: not w["A"].sent, name="p")
             & eventually_always(lambda w: is_idle(w["C"]), name="q"),
             "“is_idle(w['C'])” never becomes true again (C.pings = 1): "
-            "the system can stay idle for ever after step 3.",
+            "the system can stay idle forever after step 3.",
             (),
             ["step 3: C.pings = 1 (no later step changed it)"],
         ),

@@ -128,9 +128,9 @@ class Blinker:
 @pytest.mark.slow
 def test_mermaid_draws_a_loop(drawn_texts):
     trace = counterexample(Blinker(), eventually(lambda state: state == 3, name="three"))
-    assert "[for ever]" in drawn_texts(trace)
+    assert "[forever]" in drawn_texts(trace)
     assert statements(trace, "loop", "end", "Note over n1: 2", "Note over n1: 3") == [
-        "loop for ever",
+        "loop forever",
         "Note over n1: 2. Blink<br/>state 1 → 2",
         "Note over n1: 3. Blink<br/>state 2 → 1",
         "end",

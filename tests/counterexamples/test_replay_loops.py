@@ -27,7 +27,7 @@ def test_the_trace_has_the_loop(report, trace):
     assert trace.loop == report.verdicts[0].loop == 3
     assert list(trace.repeated) == list(range(4, 12))
     assert trace.states[3] == trace.states[-1]
-    assert trace.sentence == "No value was ever accepted: steps 4 to 11 repeat for ever."
+    assert trace.sentence == "No value was ever accepted: steps 4 to 11 repeat forever."
     assert "weak fairness of deliveries" in trace.summary
     assert "shortest" not in trace.summary
 
@@ -50,7 +50,7 @@ def test_the_terminal_marks_where_the_loop_begins_and_ends(trace, width, ascii_o
 
 def test_pictures_mark_the_loop(trace):
     assert "stroke-dasharray" in to_svg(trace)
-    assert "steps 4 to 11 repeat for ever" in to_svg(trace)
+    assert "steps 4 to 11 repeat forever" in to_svg(trace)
 
 
 def test_a_run_that_stops_is_described_without_a_loop():
@@ -58,7 +58,7 @@ def test_a_run_that_stops_is_described_without_a_loop():
     (verdict,) = report.verdicts
     trace = report.trace(verdict)
     assert verdict.loop == verdict.length == 2
-    assert trace.sentence == "No value was ever accepted: the system can stay idle for ever after step 2."
+    assert trace.sentence == "No value was ever accepted."
     assert not trace.repeated
     assert "repeat" not in to_svg(trace)
 

@@ -281,7 +281,7 @@ def test_a_stall_shows_one_round_with_its_counter_and_the_users_bound():
     )
     assert "leader.attempt ≤ 3" in frame_of(trace).scope
     assert "loop while leader.attempt rises" in to_mermaid(trace)
-    for claim in ("stuck", "violat", "for ever", "nreachable"):
+    for claim in ("stuck", "violat", "forever", "nreachable"):
         assert claim not in to_mermaid(trace) + to_text(trace)
 
 

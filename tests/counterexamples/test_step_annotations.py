@@ -47,7 +47,7 @@ def test_only_the_cause_and_the_breaking_step_are_marked():
     _, trace = run_of(ThreePhaseCommit(), "agreement", partitions=1)
     layout = lay_out_picture(trace)
     assert {number: " ".join(lines) for number, lines in layout.notes.items()} == {
-        6: "The violation needs the partition of C from P1 and P2.",
+        6: "Without the partition of C from P1 and P2, the promise holds in this run.",
         10: "The violation occurs here.",
     }
     assert [mark.row for mark in layout.marks if mark.is_blamed] == [10]
@@ -59,7 +59,7 @@ def test_the_message_that_a_timeout_overtook_is_drawn():
     (late,) = [group for group in lay_out_picture(trace).stopped if not group.is_incidental]
     assert (late.step, late.sender, late.receivers, late.is_late) == (8, "P2", ("C",), True)
     assert 'stroke-dasharray="5 4"' not in to_svg(trace)  # the line of a lost message
-    assert frame_of(trace).notes[-1].startswith("This variant — As commonly taught: a yes vote")
+    assert frame_of(trace).notes[-1].startswith("As commonly taught: a yes vote")
 
 
 def test_a_witness_names_its_goal_once():
@@ -145,7 +145,7 @@ class Chain:
     ("successors", "length", "ending"),
     [
         ([1, 2], 2, "Nothing more happens: the wait never ends."),
-        ([1, 2, 1], 3, "Steps 2 to 3 repeat for ever. No other order of steps reaches the goal."),
+        ([1, 2, 1], 3, "Steps 2 to 3 repeat forever. No other order of steps reaches the goal."),
         (range(1, 2 * MAX_STEPS), MAX_STEPS, "The run goes on, but no order of steps reaches the goal."),
     ],
 )

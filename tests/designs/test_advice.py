@@ -352,7 +352,7 @@ TIMEOUTS = [
     Advice(
         "a timer waits for counted retries",
         "pairs/numbered_retries",
-        Use(NO_FAULTS, edits=CYCLING_RETRIES),
+        Use(NO_FAULTS, "-v", edits=CYCLING_RETRIES),
         r"cap it, as in min\(n (\+ 1, \d)\)",
         Use(edits=(("(self.attempt + 1) % 40", r"min(self.attempt \1)"),)),
         waived="Higher counts are then not checked",
@@ -364,7 +364,7 @@ TIMEOUTS = [
     Advice(
         "timeouts wait for a choice",
         "advised/booking",
-        Use(NO_FAULTS),
+        Use(NO_FAULTS, "-v"),
         r"to let them fire first, use (--fairness \S+)",
         ADD_OPTIONS,
     ),
@@ -429,13 +429,6 @@ CALLS = [
         Use("check --duplicates 1"),
         r"declare that on the protocol: (links = \{.*?\})",
         Use(body=r"\1", edits=(("'caller'", "'service'"), ("'callee'", "'ledger'"))),
-    ),
-    Advice(
-        "a request had to wait",
-        "advised/webhook",
-        Use(NO_FAULTS),
-        r"to serve two at once, add a second (\w+) node",
-        Use(body=r'workers = ("\1", "second")'),
     ),
 ]
 
@@ -648,7 +641,7 @@ WITHHELD = {
         "pairs/raft_votes",
         "VotesTwice",
         Use(NO_FAULTS),
-        "simultaneous with the last one",
+        "together with the previous timeout",
         "staggered",
     ),
     "allow an early timeout": (

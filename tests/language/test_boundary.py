@@ -135,7 +135,7 @@ UNQUALIFIED, UNMET, UNREACHED = (
     (Outcome.HOLDS, GOAL_UNMET),
     (Outcome.UNKNOWN, GOAL_UNREACHED),
 )
-STALLED = (Outcome.UNKNOWN, "no progress in the next 16 increases of A.n")
+STALLED = (Outcome.UNKNOWN, "no progress while A.n grew 16 more times")
 GOALS = {
     eventually(is_one, name="met on the way"): UNQUALIFIED,
     eventually(at_least(4), name="met just outside"): UNQUALIFIED,

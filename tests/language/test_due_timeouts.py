@@ -85,7 +85,7 @@ def test_the_scope_names_a_bound_that_matters(names, timeouts, bound):
 def test_a_run_says_that_two_timeouts_fire_together():
     report = check(Standbys(), at_most(1))
     steps = report.trace(report["few leaders"]).steps
-    assert ["simultaneous with the last one" in step.story for step in steps] == [False, True]
+    assert ["together with the previous timeout" in step.story for step in steps] == [False, True]
 
 
 @pytest.mark.slow

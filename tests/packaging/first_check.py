@@ -6,7 +6,7 @@ import tempfile
 
 CHECKS = [
     ("--diagram run.png", 1, b"P1 waits for ever"),
-    ("--property agreement --engine diagrams", 0, b"1 holds"),
+    ("--property agreement --engine diagrams", 0, b"The promise holds"),
     ("--property agreement --reduce", 0, b"reduced states"),
 ]
 

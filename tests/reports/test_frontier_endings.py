@@ -25,8 +25,9 @@ from everyway import (
 from everyway.reports.dead_nodes import advise_on_repairs
 from everyway.reports.follow_up import FollowUp
 from everyway.reports.frontier_json import as_json, exit_code
+from everyway.reports.frontier_scope import scope_sections
 from everyway.reports.frontier_table import cell, columns, footnotes
-from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_verdict import describe_ending, describe_outcome
 
 
 def search(model, max_work=2, **options):
@@ -134,7 +135,7 @@ def test_the_assumption_for_a_stall_with_a_dead_majority_is_enough():
     assert (exit_code(found), describe_outcome(found)) == (
         0,
         'Known limit: "has quorum" can stall under faults that the model excuses; '
-        "nothing else was found while A.term ≤ 2, assuming that A does not crash.",
+        "no unexpected violation was found while A.term ≤ 2, assuming that A does not crash.",
     )
 
 
@@ -175,13 +176,37 @@ def test_a_known_limit_says_whether_it_remains_after_a_restart(kind, printer, cl
     found = search(Office())
     assert (exit_code(found), describe_outcome(found)) == (
         0,
-        f'Known limit: 1 crash breaks "printed", as the model declares; {clause}nothing else was found.',
+        f'Known limit: 1 crash breaks "printed"; {clause}no unexpected violation was found.',
     )
     with_open_cell = evolve(found, kinds=(*found.kinds, "wipes"))
     assert describe_outcome(with_open_cell) == (
-        'Partly checked: wipes are undecided; known limit: 1 crash breaks "printed", as the model declares; '
-        f"{clause}nothing else was found."
+        'Partly checked: wipes are undecided; known limit: 1 crash breaks "printed"; '
+        f"{clause}no unexpected violation was found."
     )
+
+
+def test_a_long_ending_leaves_its_assumptions_to_the_scope():
+    name = "every job that the printer has accepted is printed"
+
+    class Door(Node):
+        can_fail = False
+
+    class Office(Protocol):
+        assumes = (assume(name, crashes=0),)
+
+        def nodes(self):
+            return {"printer": ForgetfulPrinter(), "door": Door()}
+
+        def promises(self):
+            return [eventually(lambda world: world["printer"].is_printed, name=name)]
+
+    found = evolve(search(Office()), is_quick=False)
+    exemption = "no fault strikes node door or its messages"
+    assert describe_outcome(found).endswith(f"assuming that {exemption}.")
+    assert (
+        describe_ending(found) == f'Known limit: 1 crash breaks "{name}"; no unexpected violation was found.'
+    )
+    assert exemption in scope_sections(found, is_bound_in_title=True, is_verbose=False)["assumes"]
 
 
 @frozen

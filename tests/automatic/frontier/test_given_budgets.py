@@ -116,7 +116,7 @@ def test_the_lines_below_the_table_repeat_no_cell_that_holds():
     lines = [line for line, _ in describe_standing(found, found["arrives"], is_beside_table=True)]
     assert lines == [
         "known limit: broken by 1 loss, 2 steps: it never becomes true (R.count = 0): "
-        "the system can stay idle for ever after step 2.",
+        "the system can stay idle forever after step 2.",
         "known limit: also broken by 1 partition (2 steps)",
     ]
 

@@ -77,7 +77,7 @@ def test_a_budget_grows_while_checks_are_cheap_and_a_bug_has_the_fewest_faults()
 
 def test_a_goal_is_searched_for_with_larger_budgets():
     found = search(Pings(), possible(lambda world: world["R"].count == 5, name="five"))
-    assert (found.outcome, lines(found)) == (Outcome.HOLDS, ["possible with 4 duplicates"])
+    assert (found.outcome, lines(found)) == (Outcome.HOLDS, ["reached, for example with 4 duplicates"])
 
 
 def test_an_unreached_goal_names_the_budgets_that_were_searched():
@@ -93,7 +93,7 @@ def test_an_unreached_goal_names_the_budgets_that_were_searched():
 
 def test_a_goal_that_unlimited_faults_reach_is_reported_with_the_fewest():
     found = search(Pings(), possible(lambda world: not world.live(), name="all down"))
-    assert lines(found) == ["possible with 2 crashes"]
+    assert lines(found) == ["reached, for example with 2 crashes"]
 
 
 def test_the_budget_of_an_assumption_is_checked_even_if_no_other_level_is(monkeypatch):
@@ -123,7 +123,10 @@ class Sized(Protocol):
 
 def test_a_parameter_grows_by_one_and_the_table_names_it():
     found = search(Sized(), fewer_than(6))
-    assert next(footnotes(found.standings[0], columns(found)))[0] == "but broken without faults (pings = 6)"
+    assert (
+        next(footnotes(found.standings[0], columns(found)))[0]
+        == "beyond this table: broken without faults (pings = 6)"
+    )
     assert found.grown == {"pings": 5}
 
 
@@ -152,7 +155,7 @@ def test_a_fault_that_needs_another_is_decided_alone_and_the_table_names_both():
     assert set(row(found).values()) == {"any"}
     assert (
         next(footnotes(found.standings[0], columns(found)))[0]
-        == "but broken by 1 duplicate + 1 crash with restart"
+        == "beyond this table: broken by 1 duplicate + 1 crash with restart"
     )
 
 

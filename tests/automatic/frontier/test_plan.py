@@ -194,7 +194,7 @@ def test_a_goal_that_needs_a_fault_is_no_bug():
     found = search(Restarting(), restarted, stop_at_bug=True)
     assert (found.outcome, lines(found, "restarted")) == (
         Outcome.HOLDS,
-        ["possible with 1 crash with restart"],
+        ["reached, for example with 1 crash with restart"],
     )
     assert as_json(found)["promises"][0]["needs_faults"] == {"crashes": 1, "restarts": 1}
 

@@ -10,7 +10,7 @@ from everyway.explorer import Check, explore
 from everyway.testing import assert_holds
 
 STATES = range(5)
-TEXT = 'stuck states count only within state_constraint: "An attempt is left"'
+TEXT = 'progress is required only while this holds: "An attempt is left"'
 
 
 class Graph(Shared):

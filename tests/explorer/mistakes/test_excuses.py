@@ -16,8 +16,8 @@ def excuses(result):
     ("faults", "expected"),
     [
         ({"losses": 1}, []),
-        ({"crashes": 1}, ["'eventual' asks nothing if a node stays down"]),
-        ({"partitions": 1}, ["'eventual' asks nothing if a partition lasts"]),
+        ({"crashes": 1}, ["'eventual' is not required if a node stays down"]),
+        ({"partitions": 1}, ["'eventual' is not required if a partition lasts"]),
     ],
 )
 @pytest.mark.filterwarnings("error::everyway.testing.AssumptionWarning")
@@ -32,11 +32,11 @@ def test_a_violated_promise_states_no_excuse():
 
 def test_promises_with_the_same_excuse_share_a_line():
     assert excuses(check("tcc", services=1, crashes=1)) == [
-        "'nothing stays reserved' and 'can end' ask nothing if a node stays down"
+        "'nothing stays reserved' and 'can end' are not required if a node stays down"
     ]
 
 
 @pytest.mark.slow
 def test_the_automatic_search_states_the_excuses_for_the_faults_that_it_tried():
     found = climb(Saga(steps=1), "ends", workers=1, max_work=0.5)
-    assert excuses(found) == ["'ends' asks nothing if a node stays down or if a partition lasts"]
+    assert excuses(found) == ["'ends' is not required if a node stays down or a partition lasts"]

@@ -376,7 +376,7 @@ def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
         pass
     lines = capsys.readouterr().out.splitlines()
     assert "~ ends: a stall beyond the bound is not ruled out" in lines
-    assert lines[-1].startswith("1 partly decided")
+    assert lines[-1].startswith("1 promise partly decided")
 
 
 def test_compare_takes_a_partial_pass_for_no_verdict(monkeypatch):

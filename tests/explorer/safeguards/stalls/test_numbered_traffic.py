@@ -129,7 +129,7 @@ def outcomes(report):
 def test_the_timer_fires_once_the_other_messages_have_arrived(ticker, route):
     report = check(Watched(ticker), [NEVER_FIRES, IN_ORDER], bound=BOUND, **route)
     assert outcomes(report) == [Outcome.VIOLATED, Outcome.HOLDS]
-    assert "other steps repeat for ever, ignoring ticker.n" in " ".join(
+    assert "other steps repeat forever, ignoring ticker.n" in " ".join(
         report.trace(report["fired"]).steps[-1].story.split()
     )
 

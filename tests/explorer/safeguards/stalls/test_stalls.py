@@ -74,7 +74,7 @@ def decide(model, promise, bound="n=2"):
 def test_a_goal_that_no_run_beyond_the_bound_reaches_is_undecided():
     assert decide(Counter(), recoverable(is_done)) == (
         Outcome.UNKNOWN,
-        "no progress in the next 16 increases of n",
+        "no progress while n grew 16 more times",
     )
 
 
@@ -198,7 +198,7 @@ def test_the_way_to_the_goal_has_a_restart_only_if_the_promise_allows_it(repairs
 def test_an_unfair_restart_is_no_way_out_of_a_lockout():
     serves = eventually(lambda world: world.is_up("server") and world["ticker"].n > 0, name="serves")
     verdict = check(Pair(), serves, bound="ticker.n=2", crashes=1, restarts=1)["serves"]
-    assert verdict.why == "no progress in the next 16 increases of ticker.n"
+    assert verdict.why == "no progress while ticker.n grew 16 more times"
 
 
 def test_a_fault_beyond_the_bound_is_no_way_to_the_goal():

@@ -1,0 +1,56 @@
+"""Finds the further fault under which a ``possible`` goal is reached, if a check has missed it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from everyway.explorer import Check, Limits, Outcome, Verdict
+from everyway.invariants.machinery.property import PropertyKind
+from everyway.language import Budget, EverywayError, Faults, System
+from everyway.language.faults import FAULTS
+
+MAX_STATES, MAX_SECONDS = 20_000, 5.0
+"""The limits of the search under each further fault."""
+
+
+def is_missed_goal(verdict: Verdict) -> bool:
+    """Return whether a complete search has not reached a goal, at least within the bound on copies."""
+    found = verdict if verdict.unconfirmed is None else verdict.unconfirmed.verdict
+    is_goal = verdict.property.kind is PropertyKind.POSSIBLE
+    return is_goal and found.outcome is Outcome.VIOLATED and found.path is None
+
+
+def faults_that_reach(check: Check, verdict: Verdict) -> dict[str, int]:
+    """Return the raised budgets with which a run reaches a missed goal; empty if a small search finds none."""
+    system = check.system
+    if not isinstance(system, System) or not is_missed_goal(verdict):
+        return {}
+    from .explanation import decide_further  # most reports need no further search
+
+    limits = Limits(None, MAX_STATES, MAX_SECONDS, check.limits.max_memory)
+    for raised in _raised_budgets(system.faults):
+        faults = evolve(system.faults, **{kind: Budget(count) for kind, count in raised.items()})
+        try:
+            further = evolve(
+                check,
+                system=system.replace(faults=faults),
+                properties=[verdict.property],
+                stop_when_decided=True,
+            )
+            if decide_further(further, limits).verdicts[0].outcome is Outcome.HOLDS:
+                return raised
+        except (EverywayError, MemoryError):  # the model need not be fit for this fault
+            continue
+    return {}
+
+
+def _raised_budgets(faults: Faults) -> Iterator[dict[str, int]]:
+    """Yield the budgets with one more fault of each kind, crashes first. A further restart needs a crash."""
+    limited = {kind: budget.count for kind, budget in faults if not budget.is_unlimited}
+    for kind in sorted(limited, key=lambda kind: kind not in ("crashes", "restarts")):
+        if kind != "heals" and not FAULTS[kind].is_on_request:
+            count = limited[kind] + 1
+            needs_crash = kind == "restarts" and faults.crashes.count < count
+            yield {"crashes": count, kind: count} if needs_crash else {kind: count}
