@@ -26,7 +26,7 @@
 #define ABORTED 2
 
 /* The transaction manager. It sends Commit and Abort to all in the step that decides, and messages stay in the
-   network for ever: so Commit can be received exactly when tm is COMMITTED, and Abort when it is ABORTED. */
+   network forever: so Commit can be received exactly when tm is COMMITTED, and Abort when it is ABORTED. */
 unsigned tm : 2;
 unsigned heard : N; /* from whom the transaction manager has received Prepared */
 

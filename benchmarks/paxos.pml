@@ -41,7 +41,7 @@
 #endif
 
 /* The proposers. Prepare requests are in the network from the step on that leaves IDLE, accept requests from the one
-   that proposes, and messages stay there for ever: so the phase determines which exist. */
+   that proposes, and messages stay there forever: so the phase determines which exist. */
 #define IDLE 0
 #define PREPARING 1
 #define PROPOSED 2 /* plus the value */

@@ -232,7 +232,7 @@ def a_commit_reaches_somebody(world: World) -> bool | str:
     if world["C"].decision is not Decision.COMMIT:
         return True
     has_committed = any(node.phase is Phase.COMMITTED for node in world.nodes(Participant))
-    return has_committed or "C has committed, but all participants wait for ever"
+    return has_committed or "C has committed, but all participants wait forever"
 
 
 @possible

@@ -83,7 +83,7 @@ def _invisible_messages(trace: Trace, drawn: Iterable[_Ending]) -> Iterator[_End
 
 
 def unhandled_messages(trace: Trace) -> list[TraceMessage]:
-    """Return the messages that live nodes put off for ever in a run that is stuck."""
+    """Return the messages that live nodes put off forever in a run that is stuck."""
     return [message for message, _, fate in _futile_messages(trace) if fate in (_UNHANDLED, _IGNORED)]
 
 
@@ -216,7 +216,7 @@ def _missed_messages(trace: Trace) -> list[TraceMessage]:
 
 
 def _is_missed(trace: Trace, message: TraceMessage) -> bool:
-    """Return whether the receiver of a message acts without it or waits for ever, or its sender times out."""
+    """Return whether the receiver of a message acts without it or waits forever, or its sender times out."""
     later = trace.steps[message.sent_by :]
     acts = any(step.node == message.to for step in later)
     times_out = any(step.node == message.sender and step.kind is Kind.TIMEOUT for step in later)

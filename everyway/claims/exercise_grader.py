@@ -101,7 +101,7 @@ class Grade:
         """The hint for the first violated promise that has one. If none is violated, says which part of the state keeps
         growing."""
         if not self.broken:
-            return f"{self.report.growth or 'there are too many states'}. Does something go on for ever?"
+            return f"{self.report.growth or 'there are too many states'}. Does something go on forever?"
         return next(filter(None, map(self.exercise.hint, self.broken)), "")
 
     @property

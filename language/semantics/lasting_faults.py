@@ -1,4 +1,4 @@
-"""The faults that last for ever in a run: a node that stays down, or a partition that never heals."""
+"""The faults that last forever in a run: a node that stays down, or a partition that never heals."""
 
 from __future__ import annotations
 

@@ -246,7 +246,7 @@ class FailingUpload(Upload):
 
 @pytest.mark.slow
 def test_an_error_that_needs_endless_traffic_says_how_to_search_on(short_runs):
-    with pytest.raises(ew.ModelError, match=r"assumes that sender\.sent grows for ever.*max_states"):
+    with pytest.raises(ew.ModelError, match=r"assumes that sender\.sent grows forever.*max_states"):
         ew.check(FailingUpload(), max_states=300)
 
 

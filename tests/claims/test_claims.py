@@ -25,7 +25,7 @@ def test_a_system_is_reported_case_by_case(everyway):
     assert result.exit_code == 0
     assert "can happen     If the coordinator crashes, participants are blocked." in result.stdout
     assert "2PC breaks “non-blocking” under 1 crash of C" in result.stdout
-    assert "P1 waits for ever while C is down." in result.stdout
+    assert "P1 waits forever while C is down." in result.stdout
     assert "2PC keeps “non-blocking” under 1 crash of a participant" in result.stdout
     assert "all as expected" in result.stdout
 
@@ -41,12 +41,12 @@ def test_a_page_is_saved(everyway, tmp_path):
     page = tmp_path / "claims.html"
     result = everyway("claims", "2pc.blocking", "--on", "1", "--report", str(page))
     assert result.exit_code == 0
-    assert "P1 waits for ever while C is down." in page.read_text(encoding="utf-8")
+    assert "P1 waits forever while C is down." in page.read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize(
     ("claim", "caption"),
-    [("2pc.commit-phase-crash", "C has committed"), ("2pc.blocking", "P1 waits for ever")],
+    [("2pc.commit-phase-crash", "C has committed"), ("2pc.blocking", "P1 waits forever")],
 )
 def test_a_claim_prints_the_command_that_draws_its_runs(everyway, claim, caption, tmp_path):
     printed = everyway("claims", claim, "--on", "1").stdout

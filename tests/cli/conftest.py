@@ -46,7 +46,7 @@ def counts_from_zero(world):
 
 @frozen
 class Counting(Protocol):
-    """A node that counts for ever."""
+    """A node that counts forever."""
 
     start: int = parameter(0, help="where it starts")
 

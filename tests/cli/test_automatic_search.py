@@ -212,7 +212,7 @@ def test_pictures_without_bounds_show_the_known_limit(everyway, tmp_path):
     diagram, graph = tmp_path / "run.svg", tmp_path / "states.svg"
     result = everyway("check", "2pc", "--max-work", 0.6, "--on", 1, "--diagram", diagram, "--graph", graph)
     assert result.exit_code == 0
-    assert "waits for ever while C is down" in diagram.read_text(encoding="utf-8")
+    assert "waits forever while C is down" in diagram.read_text(encoding="utf-8")
     assert "non-blocking" in graph.read_text(encoding="utf-8").lower().replace("&#45;", "-")
     assert result.stdout.count("saved ") == 2
 

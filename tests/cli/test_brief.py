@@ -33,7 +33,7 @@ def test_a_violation_says_what_broke_and_how(everyway):
     told = json.loads(everyway("check", "2pc", "--crashes", "1", "--brief").stdout)
     (broken,) = told["violated"]
     assert broken["promises"] == ["non-blocking"]
-    assert broken["reason"] == "P1 waits for ever while C is down."
+    assert broken["reason"] == "P1 waits forever while C is down."
     assert len(broken["run"]) == 2
     assert "agreement" in told["holds"]
     assert "message inquire was sent, but never received" in told["never_happened"]

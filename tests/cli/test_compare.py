@@ -11,7 +11,7 @@ import pytest
 def test_a_third_phase_helps_against_crashes(everyway):
     result = everyway("compare", "2pc", "3pc", "-p", "non-blocking", "--max-work", 0.5, "--on", 1)
     assert result.exit_code == 1
-    assert "2pc: broken by 1 crash, 2 steps: P1 waits for ever while C is down" in result.stdout
+    assert "2pc: broken by 1 crash, 2 steps: P1 waits forever while C is down" in result.stdout
     assert "3pc: holds there, in all" in result.stdout
     assert "a message is not resent" in " ".join(result.stdout.partition("\nassumes")[2].split())
 

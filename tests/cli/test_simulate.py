@@ -22,7 +22,7 @@ def test_the_report_of_a_simulation(everyway):
         "\n"
         "? agreement, commit validity, decision stability: undecided: not violated in 500\n"
         "  random walks of at most 200 steps\n"
-        "✗ non-blocking: violated in 2 steps: P1 and P2 wait for ever while C is down\n"
+        "✗ non-blocking: violated in 2 steps: P1 and P2 wait forever while C is down\n"
         "✓ commit is possible: reached in 7 steps\n"
         "covered   not the whole space: 500 random walks of at most 200 steps, seed 0,\n"
         "          fault rate 0.1\n"

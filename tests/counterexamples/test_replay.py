@@ -97,7 +97,7 @@ def test_a_step_property_is_judged_by_the_last_step():
 
 def test_only_nodes_blocked_on_every_path_are_named():
     trace = replayed(SYSTEM, non_blocking, schedule(SYSTEM, non_blocking))
-    assert trace.sentence == "P1 waits for ever while C is down."
+    assert trace.sentence == "P1 waits forever while C is down."
     assert trace.guilty == ("P1",)
 
 

@@ -511,7 +511,7 @@ def test_nobody_suspects_itself():
 
 
 class Rain(Node):
-    """Falls on everybody, for ever."""
+    """Falls on everybody, forever."""
 
     can_fail = False
 

@@ -147,7 +147,7 @@ def test_2pc_retries_recover_from_losses(bounds, textbook, cooperative, no_retry
 def test_2pc_an_isolated_participant_blocks():
     found = verdict(TwoPhaseCommit(), non_blocking, partitions=1)
     assert found.length == 3
-    assert found.broken.reason == "P1 waits for ever while the network is split"
+    assert found.broken.reason == "P1 waits forever while the network is split"
     assert_holds(TwoPhaseCommit(), recovery, partitions=1)
 
 

@@ -231,7 +231,7 @@ class Combination:
 
 @st.composite
 def _heartbeats(draw: Any) -> Case:
-    """Draw a case in which A sends heartbeats for ever, and B answers them in some way while it awaits A."""
+    """Draw a case in which A sends heartbeats forever, and B answers them in some way while it awaits A."""
     case = draw(cases(timeouts=st.just(Timeouts.LATE)))
     (_, leader), (_, follower), *others = case.protocol.scripts
     beat = Rule("act_otherwise", replies=(Reply(sends=(Sending("B", Ping(2)),)),))

@@ -43,7 +43,7 @@ from everyway.language import Kind
 MAX_REFERENCE_STATES, MAX_TABLE_STATES = 100, 1_500
 """A system between these sizes is compared with the plain table engine, which is faster."""
 HANG_SECONDS = 120
-"""A search that repeats itself for ever is reported as a difference."""
+"""A search that repeats itself forever is reported as a difference."""
 UNORDERED_CASES = cases(
     network=st.sampled_from([Network.BAG, Network.BAG, Network.AT_LEAST_ONCE, Network.SET])
 )

@@ -91,5 +91,5 @@ status=0
 PATH="$work/.venv/bin" "$work/.venv/bin/everyway" check 2pc --crashes 1 --quiet \
   --diagram "$project/blocking.svg" --graph "$project/states.png" --report "$project/run.html" || status=$?
 [ "$status" -eq 1 ]
-[ -s "$project/blocking.svg" ] && [ -s "$project/states.png" ] && grep -q "P1 waits for ever" "$project/run.html"
+[ -s "$project/blocking.svg" ] && [ -s "$project/states.png" ] && grep -q "P1 waits forever" "$project/run.html"
 echo "the wheel is fine"

@@ -5,7 +5,7 @@ import sys
 import tempfile
 
 CHECKS = [
-    ("--diagram run.png", 1, b"P1 waits for ever"),
+    ("--diagram run.png", 1, b"P1 waits forever"),
     ("--property agreement --engine diagrams", 0, b"The promise holds"),
     ("--property agreement --reduce", 0, b"reduced states"),
 ]

@@ -23,7 +23,7 @@ def test_the_counterexample_is_in_the_report_and_verbose_explains_it(session, bl
     result = session(blocked, "-vv", "--everyway-diagrams", "pictures")
     result.stdout.fnmatch_lines(
         [
-            "*P1 waits for ever while C is down*",
+            "*P1 waits forever while C is down*",
             "E *> 2 *P1 receives prepare*",
             "*- explanation -*",
             "*needs*a crash: without one the promise holds*",

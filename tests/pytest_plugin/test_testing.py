@@ -31,8 +31,7 @@ def test_a_violation_is_reported_in_one_line_above_its_scope():
     with pytest.raises(CounterexampleFound) as found:
         assert_holds(TwoPhaseCommit(), crashes=1)
     assert str(found.value) == for_runner(
-        "non-blocking violated in 2 steps: P1 waits for ever while C is down\n"
-        "2pc, 2 participants; crashes ≤ 1"
+        "non-blocking violated in 2 steps: P1 waits forever while C is down\n2pc, 2 participants; crashes ≤ 1"
     )
     assert found.value.trace is not None
     assert len(found.value.trace.steps) == 2
@@ -171,7 +170,7 @@ def test_a_failure_carries_its_run():
         assert_holds(TwoPhaseCommit(), crashes=1)
     (note,) = caught.value.__notes__
     assert "P1 receives prepare from C and votes yes" in note
-    assert repr(caught.value.trace) == "<Trace of length 2: 'P1 waits for ever while C is down.'>"
+    assert repr(caught.value.trace) == "<Trace of length 2: 'P1 waits forever while C is down.'>"
 
 
 @pytest.mark.filterwarnings("error")

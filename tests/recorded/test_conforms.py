@@ -22,7 +22,7 @@ BUGS = (
     "does not ask after a crash",
     "aborts alone when it waits too long",
     "does not ask when it waits too long",
-    "waits for ever before it voted",
+    "waits forever before it voted",
     "asks after a crash although all is over",
     "ignores aborts",
     "votes although it gave up",
@@ -55,7 +55,7 @@ class Shop:
 
     def alarm(self) -> list[str]:
         if "state" not in self.disk:
-            if self.bug != "waits for ever before it voted":
+            if self.bug != "waits forever before it voted":
                 self.disk["state"] = "gave up"
             return []
         if self.bug == "aborts alone when it waits too long":

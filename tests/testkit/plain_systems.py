@@ -33,7 +33,7 @@ class Graph:
 
 
 class Counting:
-    """Counts up for ever."""
+    """Counts up forever."""
 
     def __init__(self, interrupt_at=None, seconds_each=0.0):
         self.interrupt_at = interrupt_at

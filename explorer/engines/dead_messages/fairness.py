@@ -18,7 +18,7 @@ from .renamings import Renamings
 
 
 def may_starve_timeouts(fairness: Fairness, *, has_livelocks: bool, has_due_timeouts: bool = False) -> bool:
-    """Return whether dead messages can delay a late timeout for ever, although it is due in the reduced states.
+    """Return whether dead messages can delay a late timeout forever, although it is due in the reduced states.
 
     Where only dead messages are left, fair deliveries consume them all, and the timeout is then due in the full system
     too. That fails if they need not be delivered, or if the run can move on first: by an optional step, within a

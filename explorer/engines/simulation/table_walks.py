@@ -32,7 +32,7 @@ FIRST_WIDTH, MAX_WIDTH = 64, 1 << 14
 REPLAY_LOOKAHEAD_STATES = 200
 """Beyond this look-ahead for late timeouts, a replay asks the tables whether it is needed. It affects only speed."""
 MAX_LOOKAHEAD_DEPTH = 500
-"""A walker looks this far for a livelock, because a counter without a limit would lead on for ever."""
+"""A walker looks this far for a livelock, because a counter without a limit would lead on forever."""
 
 
 class _MoveCache:

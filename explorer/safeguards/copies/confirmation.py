@@ -224,7 +224,7 @@ class _Cycle:
 
 
 def _is_real_lasso(prop: Property, real: RealRun, cycle: _Cycle) -> bool:
-    """Return whether the real run can go round the loop for ever, and violates the property then.
+    """Return whether the real run can go round the loop forever, and violates the property then.
 
     It can if it returns to a state that is equivalent to the one in the previous round.
     """

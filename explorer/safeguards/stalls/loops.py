@@ -211,7 +211,7 @@ class LoopSearch:
         )
 
     def _may_stop(self, run: WaitingRun) -> bool:
-        """Return whether a fair run may stay in its state for ever, and violates the promise if it does."""
+        """Return whether a fair run may stay in its state forever, and violates the promise if it does."""
 
         def must_go_on(steps: Iterable[EnabledStep]) -> bool:
             return any(step.fairness is not None and step.fairness.is_urgent for step in steps)

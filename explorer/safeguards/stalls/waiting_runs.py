@@ -40,7 +40,7 @@ class EnabledStep(NamedTuple):
 
     @property
     def fair_key(self) -> Hashable:
-        """The key of its fairness class; None if a run may refuse the step for ever."""
+        """The key of its fairness class; None if a run may refuse the step forever."""
         if self.fairness is None or self.fairness.strength is Strength.NONE:
             return None
         return self.fairness.key

@@ -120,7 +120,7 @@ def test_a_single_check_follows_the_duplicates_to_the_cap():
 
 @frozen
 class Runaway(Store):
-    """With three rounds, it counts for ever after a duplicate."""
+    """With three rounds, it counts forever after a duplicate."""
 
     rounds: int = 0
 

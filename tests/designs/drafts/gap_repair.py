@@ -1,4 +1,4 @@
-"""A leader streams entries, and a follower asks for one that it has missed. Wrong: it waits for ever instead."""
+"""A leader streams entries, and a follower asks for one that it has missed. Wrong: it waits forever instead."""
 
 from attrs import frozen
 

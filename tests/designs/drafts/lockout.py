@@ -46,7 +46,7 @@ class Server(Process):
 
     @on(Acquire)
     def acquire(self, request):
-        # The bug: a retry has another number, so it is refused for ever.
+        # The bug: a retry has another number, so it is refused forever.
         if self.owner in (None, request.attempt):
             return self.become(owner=request.attempt).answer(Granted())
         return self.answer(Busy())

@@ -1,4 +1,4 @@
-"""Members elect one of them to issue numbers for ever. Wrong: two members can claim the role together."""
+"""Members elect one of them to issue numbers forever. Wrong: two members can claim the role together."""
 
 from attrs import frozen
 

@@ -1,6 +1,6 @@
 """A sink must not count a resent item twice. Beside it, a prober sends numbered pings.
 
-If only the boundary ends the numbers, the sender's timer waits for ever. The report advises the cap that ``Right`` has.
+If only the boundary ends the numbers, the sender's timer waits forever. The report advises the cap that ``Right`` has.
 """
 
 from attrs import frozen

@@ -83,7 +83,7 @@ def test_a_simulated_run_that_ends_without_progress_is_shrunk_to_the_shortest_on
 
 
 class Blinker(Shared):
-    """Counts to 3, and blinks for ever."""
+    """Counts to 3, and blinks forever."""
 
     def variables(self):
         return {"count": 0, "is_on": False}

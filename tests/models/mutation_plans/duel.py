@@ -8,7 +8,7 @@ PLAN = Plan(
     survivors={
         "Proposer.begin: guard self.phase is Phase.IDLE": "Asking again is safe, but fills the network.",
         "Proposer.try_again: idle": "A proposer that gives up ends the duel, and the other wins.",
-        "Acceptor.accept: send Refused": "A proposer that waits for ever ends the duel, and the other wins.",
+        "Acceptor.accept: send Refused": "A proposer that waits forever ends the duel, and the other wins.",
         "Acceptor.promised: volatile": "An acceptor that has forgotten its promise refuses every proposal.",
     },
     unbroken={

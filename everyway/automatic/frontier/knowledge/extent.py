@@ -159,7 +159,7 @@ class Extent:
         names = [axis.name for axis in evidence.axes if axis.is_fault]
         counts = {**checked.counts, **{kind: ANY for kind in names if kind in kinds}}
         alone = {kind: min(n, MAX_ANY) for kind, n in evidence.occurred_alone.items() if kind in kinds}
-        # These can be repeated for ever if they occur once.
+        # These can be repeated forever if they occur once.
         repeated = {"duplicates", *(["crashes", "restarts"] if "restarts" in alone else [])}
         if evidence.space.faults is not None and evidence.space.faults.heals is None:
             repeated |= {"partitions", "cuts"}

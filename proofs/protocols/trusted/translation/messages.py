@@ -3,7 +3,7 @@
 The translation has at least the messages of the real network, and any of them may arrive next. That covers every order,
 and every loss, partition or cut, since these only keep a message from arriving.
 
-A message that the network may duplicate stays in flight for ever. Any other is counted as none, one or many: a delivery
+A message that the network may duplicate stays in flight forever. Any other is counted as none, one or many: a delivery
 removes it only if there is exactly one.
 """
 

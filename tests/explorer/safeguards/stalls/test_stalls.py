@@ -258,7 +258,7 @@ def test_fair_runs_begin_only_in_the_states_outside_the_bound(monkeypatch):
 
 
 class Lottery(Shared):
-    """Only one of 30 tickets can avoid the goal for ever."""
+    """Only one of 30 tickets can avoid the goal forever."""
 
     def variables(self):
         return {"ticket": None, "n": 0, "is_done": False}
