@@ -135,7 +135,7 @@ def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, na
     assert result(report) == result(fresh)
 
 
-@pytest.mark.parametrize("release", ["0.3", *since("0.4")])
+@pytest.mark.parametrize("release", [one for one in since("0.3") if one not in since("0.13")])
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_of_3pc_with_restarts_begins_again_because_nodes_now_ask_again(
     everyway, stored, release
@@ -149,13 +149,22 @@ def test_a_checkpoint_of_3pc_with_restarts_begins_again_because_nodes_now_ask_ag
     assert result(report) == result(fresh)
 
 
-@pytest.mark.parametrize(("name", "words"), [("bully", "bully"), ("timers", "3pc --losses 2 -p agreement")])
 @pytest.mark.parametrize("release", since("0.8"))
-@pytest.mark.usefixtures("released_bully", "without_explanations")
-def test_a_checkpoint_with_copies_or_simultaneous_timeouts_continues(everyway, stored, release, name, words):
-    report = run(everyway, "resume", stored(f"{release}/{name}"))
+@pytest.mark.usefixtures("without_explanations")
+def test_a_checkpoint_with_copies_and_simultaneous_timeouts_continues(everyway, stored, release, request):
+    if release not in since("0.13"):
+        request.getfixturevalue("released_bully")
+    report = run(everyway, "resume", stored(f"{release}/bully"))
     assert report["statistics"]["checkpoint_error"] is None
-    assert result(report) == result(run_fresh(everyway, *words.split()))
+    assert result(report) == result(run(everyway, "check", "bully"))
+
+
+@pytest.mark.parametrize("release", since("0.8"))
+@pytest.mark.usefixtures("without_explanations")
+def test_a_checkpoint_with_the_former_order_of_timeouts_begins_again(everyway, stored, release):
+    report = run(everyway, "resume", stored(f"{release}/timers"))
+    assert "it lacks steps that the model now takes" in report["statistics"]["checkpoint_error"]
+    assert result(report) == result(run_fresh(everyway, "3pc", "--losses", "2", "-p", "agreement"))
 
 
 @pytest.mark.slow
@@ -244,23 +253,22 @@ def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", since("0.3"))
-def test_a_journal_keeps_its_results_under_faults(stored, release):
+@pytest.mark.parametrize("release", since("0.2"))
+def test_only_the_corrected_results_of_a_journal_are_dropped(stored, release):
     folder, asked = stored(f"{release}/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
-    keys = stored_keys(folder)
-    assert recalled(folder, asked) == (keys, "")
+    names = [axis.name for axis in axes_of(asked.system)]
+    corrected = [names.index(name) for name in ("losses", "restarts", "partitions")]
 
+    def is_unaffected(key):
+        levels = key["levels"] if isinstance(key, dict) else key.strip("(").split(", ")
+        return all(str(levels[position]) == "0" for position in corrected)
 
-@pytest.mark.slow
-def test_only_the_corrected_results_of_a_journal_are_dropped(stored):
-    folder, asked = stored("0.2/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
-    position = [axis.name for axis in axes_of(asked.system)].index("restarts")
     keys = stored_keys(folder)
-    without_restarts = [key for key in keys if key.split(", ")[position] == "0"]
-    assert 0 < len(without_restarts) < len(keys)
+    unaffected = list(filter(is_unaffected, keys))
+    assert 0 < len(unaffected) < len(keys)
     used, problem = recalled(folder, asked)
-    assert used == without_restarts
-    assert "held back late timeouts" in problem
+    assert used == unaffected
+    assert "had to be checked again" in problem
 
 
 @pytest.mark.usefixtures("released_bully")
