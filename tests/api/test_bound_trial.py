@@ -139,7 +139,7 @@ def test_a_stall_beside_a_large_number_ends_the_search_undecided(little_patience
     with pytest.raises(CounterexampleFound) as failure:
         assert_holds(Retry(most=-30_000_000), "finishes", losses=1, **limit)
     headline, _, advice, *_ = str(failure.value).splitlines()
-    assert headline.startswith("finishes is undecided: no progress in")
+    assert headline.startswith("finishes is undecided: no progress while")
     assert headline.endswith("the counter may end near 30,000,000 (client.most), so check a smaller number")
     assert advice == 'if the counter has an end, give a limit such as max_states="100M" to search on'
     assert sum(step.action.is_fault for step in failure.value.trace.steps) == 1
@@ -189,7 +189,7 @@ def test_a_pass_within_the_bound_is_only_logged(caplog):
 def test_a_stall_that_ends_is_printed_and_a_finite_model_still_passes(early_end, little_patience, caplog):
     assert assert_holds(Retry(second_chance=900), losses=1).is_complete
     announcement, note = caplog.messages
-    assert announcement.startswith("finishes: no progress in")
+    assert announcement.startswith("finishes: no progress while")
     assert "The network loses" in note
     assert "may progress later" in note
 

@@ -134,8 +134,8 @@ def run(words):
 
 
 def flags(words=()):
-    """Yield the commands and flags that the help shows. Since 0.10, only ``--help-all`` has a line for each command."""
-    full_help = "" if words else run(["--help-all"])[0]
+    """Yield the commands and flags that the help shows. For the program and ``check``, that is ``--help-all``."""
+    full_help = run([*words, "--help-all"])[0] if words in ((), ("check",)) else ""
     text = re.sub(r"\x1b\[[\d;]*m", "", full_help or run([*words, "--help"])[0])
     for spellings in re.findall(r"(?m)^[│ *]{1,6}(--?[a-z][\w-]*(?:[ ,/]+--?[a-z][\w-]*)*)", text):
         for flag in re.findall(r"--?[\w-]+", spellings):
