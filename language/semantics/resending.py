@@ -13,8 +13,8 @@ from everyway.language.finding import COPY_WITHHELD, copies_bounded
 from everyway.language.message import Call, Envelope
 from everyway.language.world import World
 
+from .behaviour import query
 from .definition import SystemDefinition, TimeBounds
-from .queries import query
 
 
 def copy_limit(system: SystemDefinition, action: Action) -> int | None:

@@ -4,7 +4,7 @@ import pytest
 from testkit.automata import REPLY, Automaton
 
 from everyway import Fairness, Kind, Outcome, Protocol, always, check, climb, eventually
-from everyway.explorer.engines.tables import overdue_timers
+from everyway.explorer.engines.tables import retry_cycles
 
 ENGINES = pytest.mark.parametrize(
     "options", [{}, {"engine": "reference"}, {"search": "dfs"}, {"reduce": True}], ids=str
@@ -77,12 +77,12 @@ def test_the_other_promises_do_not_depend_on_the_second_search():
 
 
 def test_a_promise_is_undecided_and_names_the_timer_if_the_second_search_reaches_a_limit(monkeypatch):
-    monkeypatch.setattr(overdue_timers, "MAX_OVERDUE_STATES", 1)
+    monkeypatch.setattr(retry_cycles, "MAX_OVERDUE_STATES", 1)
     [verdict] = check(polled(EXPIRES), leaves("B")).verdicts
     assert (verdict.outcome, verdict.why) == (
         Outcome.UNKNOWN,
-        "it fails in a loop in which timeout expire of B never fires; the loops in which it could fire have too many "
-        "states",
+        "it fails in a loop in which timeout expire of B never fires; the loops in which timers could fire have too "
+        "many states",
     )
 
 

@@ -9,8 +9,7 @@ The tables:
 
 The work on a block of states (``worker.py``):
     ``steps.py`` and ``expansion.py`` find the steps, with ``observers.py`` for observers, and ``timeouts.py`` and
-    ``livelocks.py``, ``retry_cycles.py``, ``numbered_cycles.py``, ``overdue_timers.py`` and ``due_timeouts.py`` for
-    late timeouts.
+    ``livelocks.py``, ``retry_cycles.py``, ``numbered_cycles.py`` and ``due_timeouts.py`` for late timeouts.
     ``symmetry/`` checks symmetry and computes representatives, and
     ``properties.py`` evaluates properties, with ``caches/``. The inner loops are in ``kernel.c``.
 
