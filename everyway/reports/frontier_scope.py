@@ -88,7 +88,7 @@ def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: boo
     reworded = [] if is_verbose else [FAIR_REPAIRS, EARLY_HEAL]
     yield from other_assumptions(
         [one for one in frontier.findings if one.code not in (SEARCH_BOUNDED, *reworded)],
-        with_advice=is_verbose and not any(bug.verdict.path for bug in frontier.mistakes),
+        with_advice=is_verbose,
     )
     if not passed:
         return

@@ -371,7 +371,7 @@ TIMEOUTS = [
     Advice(
         "a reply is no sign of life",
         "advised/heartbeat",
-        Use(NO_FAULTS),
+        Use(NO_FAULTS, "-v"),
         r"as in (self\.stay\(\)\.send\()\.\.\.\)",
         Use(edits=(('self.send("monitor"', r'\1"monitor"'),)),
         waived="if it should reset the timeout",
@@ -416,7 +416,7 @@ COPIES = [
     Advice(
         "a verdict may need a withheld copy",
         "pairs/sweeper",
-        Use(NO_FAULTS, "--copies 1", edits=(("[charged_once]", f"[charged_once, {TWO_IN_FLIGHT}]"),)),
+        Use(NO_FAULTS, "--copies 1 -v", edits=(("[charged_once]", f"[charged_once, {TWO_IN_FLIGHT}]"),)),
         r"a further one is withheld; raise (--copies)",
         Use(options=r"\1 2"),
     ),

@@ -70,7 +70,7 @@ def require_verdict(report, name, version):
         assert report[draft["BREAKS"]].outcome is Outcome.VIOLATED
     else:
         verdict = report[draft["STALLS"]]
-        assert (verdict.outcome, verdict.why[:14]) == (Outcome.UNKNOWN, "no progress in")
+        assert (verdict.outcome, verdict.why[:11]) == (Outcome.UNKNOWN, "no progress")
         assert report.unconfirmed_trace(verdict).stall == verdict.why
 
 
@@ -127,7 +127,7 @@ def test_an_assertion_with_a_bound_passes_only_the_right_draft(name, version, as
     if version == "Right":
         assertion(draft[version](), bound=draft["BOUND"], **draft["FAULTS"])
         return
-    with pytest.raises(CounterexampleFound, match=draft.get("BREAKS", "no progress in")):
+    with pytest.raises(CounterexampleFound, match=draft.get("BREAKS", "no progress")):
         assertion(draft[version](), bound=draft["BOUND"], **draft["FAULTS"])
 
 

@@ -204,16 +204,16 @@ def test_waits_that_were_too_many_are_not_searched_under_more_faults_but_a_backl
 
 
 @pytest.mark.slow
-def test_safety_is_decided_before_any_cell_of_progress(monkeypatch):
+def test_safety_is_decided_before_progress_under_faults(monkeypatch):
     keep_stages(monkeypatch, "single faults", "safety", "cheap cells")
-    outcomes = []
+    survived = []
 
     def note(search):
         if search.safe_ahead_of_progress == ["natural"]:
-            outcomes.append(search.preview()["live"].outcome)
+            survived.append(search.preview()["live"].most_survived("crashes"))
 
     found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1, on_progress=note)
-    assert (outcomes[0], found["live"].outcome) == (Outcome.UNKNOWN, Outcome.HOLDS)
+    assert (survived[0], found["live"].most_survived("crashes") > 0) == (0, True)
 
 
 @pytest.mark.slow

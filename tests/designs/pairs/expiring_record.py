@@ -56,6 +56,7 @@ class Shard(Node):
 
 class Right(Protocol):
     has_ttl = False
+    may_be_unused = (Missing, "expire")
 
     def nodes(self):
         return {"store": Store(self.has_ttl), "shard": Shard()}

@@ -28,6 +28,10 @@ class Primary(Node):
     def step_aside(self):
         return self.become(is_back=True)
 
+    @on(Leading)
+    def note(self):
+        return self.stay()
+
     @timeout(awaiting="standbys")
     def ask(self):
         if self.is_back:
@@ -56,8 +60,9 @@ class Standby(Node):
             return self.become(role="follower")
 
     @on(WhoLeads)
-    def ignore(self):
-        return None
+    def tell(self):
+        if self.role == "leader":
+            return self.send("primary", Leading())
 
 
 class Right(Protocol):
