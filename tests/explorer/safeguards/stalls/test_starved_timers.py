@@ -370,15 +370,13 @@ class Pinger(Counter):
         return self.become(count=self.count + 1).send("alarm", Beat())
 
 
-@pytest.mark.parametrize(
-    ("sender", "waits"), [(Metronome(("alarm",)), Waits.ENDED), (Pinger(), Waits.STARVED)]
-)
-def test_a_mere_reply_resets_a_timer_only_between_timeouts(sender, waits):
+@pytest.mark.parametrize("sender", [Metronome(("alarm",)), Pinger()], ids=["on a timer", "on each reply"])
+def test_a_mere_reply_resets_no_timer(sender):
     class Answering(StartedByAlarm):
         def nodes(self):
             return {"alarm": Answerer(), "N0": sender}
 
-    assert check(Answering(), silent)["silent"].waits is waits
+    assert check(Answering(), silent)["silent"].waits is Waits.STARVED
 
 
 def test_a_goal_behind_a_starved_timer_names_it():
