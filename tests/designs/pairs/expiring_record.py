@@ -80,3 +80,4 @@ promises = [rolled_back]
 
 FAULTS = {"losses": 1}
 BREAKS = {"Wrong": "rolled back"}
+UNDECIDED = {"prove": "it cannot rely on late timeouts"}

@@ -94,3 +94,4 @@ promises = [two_leaders]
 
 FAULTS = {"crashes": 1, "restarts": 1}
 BREAKS = {"Wrong": "two leaders"}
+UNDECIDED = {"prove": "it cannot rely on late timeouts"}
