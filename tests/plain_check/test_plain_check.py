@@ -29,6 +29,8 @@ def failing_cells(report):
     for line in table[1:]:
         if row := re.match(r"[✓✗?!~] (.+?)(?:  | any| ok to| fails at| stalls at|$)", line):
             promise = row[1]
+        elif line.endswith("changed these rows:"):  # they have headings of their own
+            promise = None
         elif promise is None:
             headings = {word.end(): word[0] for word in re.finditer(r"\S+", line)}
         elif ":" in line:  # a footnote
@@ -76,8 +78,12 @@ Faults survived, one kind at a time:
     if partitions heal: fails at 1
 ~ a promise with a long name
                    any   stalls at 1           any
+The rest of the search has changed these rows:
+                  loss
+! validity  fails at 3
 """
     assert failing_cells(report) == {
+        "validity": {"loss": "fails at 3"},
         "agreement": {"loss": "fails at 2", "partition": "fails at 3"},
         "a promise with a long name": {"restart": "stalls at 1"},
     }
