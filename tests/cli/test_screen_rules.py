@@ -21,6 +21,7 @@ from everyway import (
     durable,
     eventually,
     on,
+    restart,
     timeout,
 )
 from everyway.cli import automatic_search, frontier_grid, summary
@@ -139,12 +140,14 @@ def test_the_nodes_that_a_library_promise_skips_are_named_only_if_verbose(everyw
 
 def test_an_assumption_can_be_stated_without_its_advice():
     waited = Finding(
-        TIMEOUT_WAITED, "timeouts wait for the choice ping; to let them fire first, ...", is_assumption=True
+        TIMEOUT_WAITED,
+        "timeouts do not fire while the choice ping is possible; to let them fire first, ...",
+        is_assumption=True,
     )
     other = Finding("library-impure", "it calls time(); only one result was explored", is_assumption=True)
     assert other_assumptions([waited, other]) == [waited.text, other.text]
     assert other_assumptions([waited, other], with_advice=False) == [
-        "timeouts wait for the choice ping",
+        "timeouts do not fire while the choice ping is possible",
         other.text,
     ]
 
@@ -251,3 +254,61 @@ def test_a_long_table_quotes_a_promise_only_if_verbose(monkeypatch):
     assert has_quote()
     monkeypatch.setattr(frontier_grid, "MAX_ROWS_WITH_QUOTES", 0)
     assert (has_quote(), has_quote(is_verbose=True)) == (False, True)
+
+
+def test_a_sentence_replaces_columns_without_a_failure_if_rows_would_wrap():
+    promises = [
+        always(lambda world: True, name=f"{word} promise with a very, very long name")
+        for word in ("a", "one")
+    ]
+    found = climb(Lossy(), [*promises, arrives], quick=True, max_work=1, workers=1)
+
+    def table(width, **options):
+        lines = frontier_grid.table_lines(found, found.standings, "", Console(width=width), **options)
+        return [" ".join(str(line).split()) for line in lines]
+
+    name = "✓ one promise with a very, very long name"
+    assert f"{name} any any any any any any" in table(110)
+    assert f"{name} any any any" in table(80)
+    assert re.fullmatch(
+        r"All of these promises survive \d+ duplicates or any number of early timeouts\.", table(80)[-1]
+    )
+    assert name in table(80, is_verbose=True)
+
+
+@frozen
+class Counter(Node):
+    pings: int = durable(0)
+
+    @on(Ping)
+    def count(self):
+        return self.become(pings=min(self.pings + 1, 2))
+
+
+@frozen
+class Announcer(Node):
+    has_sent: bool = durable(False)
+
+    @restart
+    def announce(self):
+        if not self.has_sent:
+            return self.become(has_sent=True).send("counter", Ping())
+
+
+class Announcing(Protocol):
+    def nodes(self):
+        return {"announcer": Announcer(), "counter": Counter()}
+
+    def promises(self):
+        return [
+            always(lambda world: world["counter"].pings < 1, name="none"),
+            always(lambda world: world["counter"].pings < 2, name="at most one"),
+        ]
+
+
+def test_an_undrawn_bug_beyond_the_table_is_stated_once(everyway):
+    text = everyway("check", f"{__file__}:Announcing", "--on", 1, "--max-work", 3, "--within", "10m").stdout
+    assert "✗ none: violated by 1 crash with restart" in text
+    assert [line for line in text.splitlines() if "1 duplicate +" in line] == [
+        "    beyond this table: broken by 1 duplicate + 1 crash with restart"
+    ]

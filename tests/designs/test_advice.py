@@ -442,6 +442,21 @@ FAIR_HEALS = 'fairness = Fairness(heals="weak")'
 
 FAULTS = [
     Advice(
+        "a goal needs a further fault",
+        "advised/booking",
+        Use(
+            NO_FAULTS,
+            edits=(
+                (
+                    'return world["hotel"].is_expired',
+                    'return world["hotel"].is_expired and any(world.in_flight())',
+                ),
+            ),
+        ),
+        r"add ((?:--\w+ 1 ?)+), or pick promises with -p",
+        ADD_OPTIONS,
+    ),
+    Advice(
         "one fault breaks it",
         RETRY,
         Use("check --network bag --quiet", body=ONLY_LOSSES),
@@ -674,7 +689,7 @@ WITHHELD = {
                 ("can_expire]", 'can_expire, eventually(lambda w: w["guest"].has_confirmed, name="asks")]'),
             ),
         ),
-        "timeouts wait for the choice confirm",
+        "timeouts do not fire while the choice confirm is possible",
         "exempt",
     ),
     "check progress without the time bounds": (

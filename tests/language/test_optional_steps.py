@@ -115,6 +115,6 @@ def test_the_bounds_of_a_safety_check_name_the_optional_steps():
 def test_the_scope_names_only_the_kinds_of_steps_that_the_model_has(leader, kinds):
     report = check(Pair(leader), finishes, fairness="exempt=speak")
     assert describe_scope(report.check, [])[-2:] == [
-        f"{kinds} are not put off forever (weak fairness)",
+        f"{kinds} are not delayed forever (weak fairness)",
         "the step `speak` is optional",
     ]

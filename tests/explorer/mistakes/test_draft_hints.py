@@ -254,14 +254,17 @@ def test_a_choice_is_named_if_a_late_timeout_waits_for_it_unexpectedly(awaited, 
         lambda world: world["A"].has_expired and not world["B"].has_cancelled, name="expires first"
     )
     report = check(model, [ANYTHING, goal], **options)
-    text = "timeouts wait for the choice cancel; to let them fire first, use --fairness exempt=cancel"
+    text = "timeouts do not fire while the choice cancel is possible"
+    text += "; to let them fire first, use --fairness exempt=cancel"
     assert [finding.text for finding in report.assumptions] == ([text] if is_named else [])
 
 
 def test_a_choice_is_named_if_it_keeps_a_heartbeat_from_ever_being_sent():
     design = automata([(0, "choice", 1), (0, "timeout", 0, "B!x")], [(0, "x", 0)]).protocol
     texts = [finding.text for finding in check(design, ANYTHING).assumptions]
-    assert [text.partition(";")[0] for text in texts] == ["timeouts wait for the choice choose"]
+    assert [text.partition(";")[0] for text in texts] == [
+        "timeouts do not fire while the choice choose is possible"
+    ]
 
 
 @pytest.mark.parametrize(("lowest", "outcome"), [(0, "holds"), (1, "violated")])
