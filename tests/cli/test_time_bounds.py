@@ -16,7 +16,7 @@ def test_a_counterexample_has_a_time_axis(everyway, tmp_path: Path) -> None:
     result = everyway(*LATE_NO, "--timeout-of", "participant=20ms", "--diagram", picture)
     assert result.exit_code == 1
     heading = " ".join(result.stdout.split())
-    assert "delay 1..10 ms, timeout of participant 20 ms; timeouts of coordinator at any" in heading
+    assert "delay 1..10 ms, timeout of participant 20 ms; coordinator.stop_waiting may time out" in heading
     rows = [line.split() for line in result.stdout.splitlines()]
     assert ["5", "ms", "7"] in [row[:3] for row in rows]
     assert ["14", "ms", "9"] in [row[:3] for row in rows]

@@ -514,6 +514,7 @@ FAULTS = [
         RETRY,
         Use(
             PLAIN,
+            "-v",
             body=ONLY_LOSSES,
             edits=(("    answers_again: bool", "    can_fail = False\n    answers_again: bool"),),
         ),

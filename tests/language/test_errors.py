@@ -676,6 +676,9 @@ def test_a_timeout_must_await_existing_nodes():
         ModelError, match=r"Waiting.*\(on timeout, at node P1\): its 'awaiting' raised AttributeError"
     ):
         check(Poll(kind))
+    kind = type("Waiting", (Voter,), {"tire": timeout(awaiting="P2")(lambda self: self.stay())})
+    with pytest.raises(ModelError, match=r"For a node, write awaiting=lambda node: 'P2'"):
+        check(Poll(kind))
     kind = type("Waiting", (Voter,), {"tire": timeout(awaiting=lambda self: "P9")(lambda self: self.stay())})
     with pytest.raises(ModelError, match=r"awaits 'P9', but there is no such node"):
         check(Poll(kind))

@@ -241,7 +241,7 @@ def test_rules_for_special_messages_and_channels_come_before_the_general_one() -
     assert bounds.tick == Fraction(1, 1000)
     assert bounds.describe() == (
         "delay 1..2 ms, delay of ping 5 ms, delay of sender:R 7 ms, timeout of S 3 ms; "
-        "timeouts of receiver at any moment"
+        "receiver.wake may time out at any moment"
     )
 
 
