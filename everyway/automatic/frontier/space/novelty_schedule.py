@@ -74,11 +74,6 @@ class Schedule:
         self._next_seed = seed << 32
 
     @property
-    def bounds(self) -> list[Bounds]:
-        """The configurations that are left."""
-        return list(self._accounts)
-
-    @property
     def is_finished(self) -> bool:
         """Whether no configuration is left."""
         return not self._accounts
