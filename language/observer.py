@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve, fields, frozen
+
+from everyway.inspection.attributes import per_class
 
 from .action import Action, Kind
 from .message import NodeId
@@ -71,3 +73,9 @@ class Observer(Watchable):
     def observe(self, event: Event) -> Observer:
         """Return the observer's state after a step; ``self`` to ignore the step."""
         raise NotImplementedError(f"{type(self).__name__} needs a method observe(self, event)")
+
+
+@per_class
+def constant_fields(kind: Any) -> tuple[str, ...]:
+    """Return the fields of a class of observers that are excluded from comparison, and so are not its memory."""
+    return tuple(field.name for field in fields(kind) if not field.eq)

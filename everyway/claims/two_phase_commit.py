@@ -46,6 +46,7 @@ from everyway.models.two_phase_commit import (
     as_transaction_commit,
     one_no_aborts_all,
 )
+from everyway.support.components import reachable_from
 
 from .claim import Calculation, Ruling, holds, make_claim, reachable, unreachable, violated
 
@@ -247,14 +248,7 @@ REFUSALS = [Fraction(1, 10), Fraction(1, 4), Fraction(1, 3)]
 def _reachable_states(protocol: Any) -> set[World]:
     """Return all states of a small protocol, without faults."""
     system = System(protocol)
-    waiting = list(system.initial())
-    found = set(waiting)
-    while waiting:
-        for _, then in system.steps(waiting.pop()):
-            if then not in found:
-                found.add(then)
-                waiting.append(then)
-    return found
+    return reachable_from(system.initial(), lambda world: (then for _, then in system.steps(world)))
 
 
 def chance_of_abort(subject: TwoPhaseCommit, _: object) -> Fraction:

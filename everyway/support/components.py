@@ -1,14 +1,28 @@
-"""Strongly connected components (SCCs) of a directed graph."""
+"""Reachability and strongly connected components (SCCs) in a directed graph."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, TypeVar
 
 from .address_space import require_library
 
+Vertex = TypeVar("Vertex")
+
 FEW = 200_000
 """Up to this number of edges, pure Python finishes in less time than importing SciPy takes."""
+
+
+def reachable_from(starts: Iterable[Vertex], successors: Callable[[Vertex], Iterable[Vertex]]) -> set[Vertex]:
+    """Return the vertices to which a path leads from one of ``starts``, including these."""
+    found = set(starts)
+    waiting = list(found)
+    while waiting:
+        for vertex in successors(waiting.pop()):
+            if vertex not in found:
+                found.add(vertex)
+                waiting.append(vertex)
+    return found
 
 
 def components(begins: Any, targets: Any) -> Any:

@@ -14,6 +14,7 @@ from everyway.explorer.control.time_limit import SearchAborted, TimeLimit
 from everyway.invariants.machinery.property import Broken, Property
 from everyway.invariants.machinery.traps import MAX_TRAP_STATES, confirm_trap
 from everyway.language.transition_system import TransitionSystem
+from everyway.support.components import reachable_from
 
 
 class Edge(NamedTuple):
@@ -37,14 +38,7 @@ def trapped_states(edges: Sequence[Sequence[Edge]], goals: Collection[int], *, r
         for edge in leaving:
             if not edge.is_fault and (repairs or not edge.is_repair):
                 sources[edge.target].append(number)
-    safe = set(goals)
-    waiting = list(safe)
-    while waiting:
-        for source in sources[waiting.pop()]:
-            if source not in safe:
-                safe.add(source)
-                waiting.append(source)
-    return set(range(len(edges))) - safe
+    return set(range(len(edges))) - reachable_from(goals, sources.__getitem__)
 
 
 def confirmed_violation(

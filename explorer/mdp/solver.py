@@ -15,6 +15,7 @@ import numpy as np
 from attrs import frozen
 
 from everyway.support.address_space import BLAS_BUFFER_BYTES, require_address_space, require_library
+from everyway.support.components import reachable_from
 
 IMPROVEMENT = 1e-12
 """Minimum relative improvement of a value, to ignore rounding errors."""
@@ -44,14 +45,9 @@ class DecisionProcess:
 
     def can_reach(self, goals: Iterable[int], *, within: set[int] | None = None) -> set[int]:
         """Return the states with a path to a goal, optionally through states in ``within`` only."""
-        found = set(goals)
-        waiting = list(found)
-        while waiting:
-            for source in self._predecessors[waiting.pop()]:
-                if source not in found and (within is None or source in within):
-                    found.add(source)
-                    waiting.append(source)
-        return found
+        if within is None:
+            return reachable_from(goals, self._predecessors.__getitem__)
+        return reachable_from(goals, lambda state: within.intersection(self._predecessors[state]))
 
     def can_avoid(self, goals: set[int]) -> set[int]:
         """Return the states from which the adversary can avoid all goals with probability 1."""

@@ -18,6 +18,7 @@ from attrs import define, frozen
 
 from everyway.language.action import Action
 from everyway.language.world import World
+from everyway.support.components import reachable_from
 
 from .livelocks import BottomComponent, longest_collection
 from .retry_cycles import Steps
@@ -239,9 +240,4 @@ class ShapeGraph:
 
 
 def _all_reach(target: int, predecessors: Mapping[int, list[int]]) -> bool:
-    reaching, waiting = {target}, [target]
-    while waiting:
-        new = set(predecessors[waiting.pop()]) - reaching
-        reaching |= new
-        waiting += new
-    return len(reaching) == len(predecessors)
+    return len(reachable_from([target], predecessors.__getitem__)) == len(predecessors)

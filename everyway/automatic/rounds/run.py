@@ -20,8 +20,8 @@ from everyway.language.semantics.behaviour import query
 from everyway.language.semantics.due_timeouts import keep_due_if_idle, timer_of, without_due
 from everyway.language.semantics.fault_steps import duplications
 from everyway.language.semantics.handler_outcome import HandlerOutcome
-from everyway.language.semantics.node_steps import ordinary_steps, outcomes_on
-from everyway.language.semantics.timeout_steps import delays_timeouts
+from everyway.language.semantics.node_steps import outcomes_on
+from everyway.language.semantics.timeout_steps import changing_steps
 from everyway.language.semantics.updates import apply_outcome, has_left, spend_fault
 from everyway.language.system import System
 from everyway.language.world import World
@@ -118,10 +118,7 @@ class LazyRun:
 
     def _progress_steps(self) -> Iterator[tuple[Action, World]]:
         """Yield the steps that a late timeout waits for."""
-        world = without_due(self.world)
-        for action, after in ordinary_steps(self.system, world, with_interrupted=False):
-            if delays_timeouts(self.system, world, action, after):
-                yield action, after
+        return changing_steps(self.system, without_due(self.world))
 
     def settle(self) -> None:
         """Take ordinary steps until only timeouts can make progress."""

@@ -24,6 +24,7 @@ from everyway.language.message import Envelope
 from everyway.language.network import Network
 from everyway.language.reads import Read
 from everyway.language.semantics.resending import copy_limit
+from everyway.support.components import reachable_from
 
 from .guesses import DeadMessages
 from .omitted_steps import messages_noticed
@@ -114,9 +115,9 @@ class Validator:
         dead_at, live = {}, []
         for envelope, values in removed_at.items():
             part = dead.receiver_part(envelope)
-            dead_at[envelope] = _reachable(forward[part], values)
+            dead_at[envelope] = reachable_from(values, forward[part].__getitem__)
             reacting = [value for value in dead_at[envelope] if not dead.is_dead(envelope, value)]
-            live += [(envelope, value) for value in _reachable(backward[part], reacting)]
+            live += [(envelope, value) for value in reachable_from(reacting, backward[part].__getitem__)]
         wrong = set()
         for envelope, value in self._renamings.of_receipts(live):
             dead.live_at[envelope].add(value)
@@ -200,13 +201,3 @@ class Validator:
         has_violating_step = any(is_step for _, is_step in search.tally.found.values())
         has_boundary = search.tables.is_within is not None
         return is_sent_first or has_violating_step or has_boundary or bool(search.tables.observers)
-
-
-def _reachable(graph: _Graph, starts: Iterable[int]) -> set[int]:
-    found = set(starts)
-    stack = list(found)
-    while stack:
-        new = graph[stack.pop()] - found
-        found |= new
-        stack += new
-    return found

@@ -12,12 +12,11 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import Any, NamedTuple
 
-from attrs import evolve, fields
+from attrs import evolve
 
-from everyway.inspection.attributes import per_class
 from everyway.invariants.machinery.ever_seen import EverSeen
 from everyway.language.action import Kind
-from everyway.language.observer import Event, Observer
+from everyway.language.observer import Event, Observer, constant_fields
 from everyway.language.recording import Recorder
 from everyway.language.system import System
 
@@ -67,7 +66,7 @@ class Events:
                 seen: Any = self._observe(name, observer, occurrence)
                 effects.append(seen.values or None)
             else:
-                effects.append(None if self._always_ignores(name, observer, occurrence) else occurrence)
+                effects.append(None if self._always_ignores(observer, occurrence) else occurrence)
         return self.effects.number(tuple(effects))
 
     def is_loud(self, event: int) -> bool:
@@ -98,7 +97,7 @@ class Events:
             raise NotReducibleError(f"the observer {name} changes its class or its settings")
         return after
 
-    def _always_ignores(self, name: str, observer: Observer, occurrence: Occurrence) -> bool:
+    def _always_ignores(self, observer: Observer, occurrence: Occurrence) -> bool:
         """Return whether an observer ignores a step without reading its own state."""
         recorder = Recorder()
         watched = recorder.copy(0, "observer", 0, observer)
@@ -138,9 +137,3 @@ class Events:
 
 def _with_recorded_actions(recorder: Recorder, events: tuple[Event, ...]) -> tuple[Event, ...]:
     return tuple(evolve(event, action=recorder.copy(0, "action", 0, event.action)) for event in events)
-
-
-@per_class
-def constant_fields(kind: Any) -> tuple[str, ...]:
-    """Return the fields of a class of observers that are excluded from comparison, and so are not its memory."""
-    return tuple(field.name for field in fields(kind) if not field.eq)
