@@ -212,16 +212,6 @@ def _result_text(verdict: Verdict) -> str:
     return str(words[0 if holds else 1].value)
 
 
-def name_of(case: Case | Calculation) -> str:
-    """Return a case's model with its variant and parameters, or the class of a plain system."""
-    return _name(case.subject)
-
-
-def bounds_of(case: Case) -> str:
-    """Return a description of a case's bounds; empty for a plain transition system."""
-    return _bounds(_system(case), case.property)
-
-
 def _name(subject: Any) -> str:
     return str(subject) if isinstance(subject, Protocol) else spaced(type(subject).__name__)
 

@@ -102,7 +102,6 @@ class Grounding:
     """
 
     def __init__(self, specification: Specification, elements: Elements) -> None:
-        self.specification = specification
         self.elements = elements
         self.actions = {action.name: self._grounded(action) for action in specification.actions}
         self.varying = [symbol.name for symbol in specification.relations if not symbol.is_fixed]

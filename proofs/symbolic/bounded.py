@@ -40,8 +40,6 @@ class BoundedAnswer:
     """A shortest counterexample, if one was found."""
     why: str = ""
     """Why the search stopped before the requested depth, if it did."""
-    clauses: int = 0
-    questions: int = 0
 
 
 class BoundedChecker:
@@ -77,7 +75,7 @@ class BoundedChecker:
         Raises ``SolverGaveUpError``.
         """
         frame = self._reach(depth)
-        watch = FrameClaim(self.claim, self.solver, frame, self.frames.cap)
+        watch = FrameClaim(self.claim, self.solver, frame)
         exactly: list[int] = []
         while True:
             solution = self.solver.solve([watch.broken, *exactly])
@@ -161,16 +159,12 @@ def search(
         try:
             path = run_until(deadline or math.inf, partial(bounded.at, length))
         except (SolverGaveUpError, AbortedError):
-            return _answer(bounded, done, why="the time limit was reached")
+            return BoundedAnswer(done, None, why="the time limit was reached")
         except MemoryError as error:
-            return _answer(bounded, done, why=describe_lack_of_memory(error))
+            return BoundedAnswer(done, None, why=describe_lack_of_memory(error))
         if path is not None:
-            return BoundedAnswer(done, path, "", bounded.solver.clauses, bounded.solver.questions)
+            return BoundedAnswer(done, path)
         done = length
         if on_progress is not None:
             on_progress(length)
-    return _answer(bounded, done)
-
-
-def _answer(bounded: BoundedChecker, done: int, why: str = "") -> BoundedAnswer:
-    return BoundedAnswer(done, None, why, bounded.solver.clauses, bounded.solver.questions)
+    return BoundedAnswer(done, None)

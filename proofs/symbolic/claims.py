@@ -155,7 +155,6 @@ class FrameClaim:
     claim: Claim
     solver: Solver
     frame: Frame
-    cap: int
     parts: list[int] = field(factory=list)
     are_capped: set[bool] = field(factory=set)
     """The results that were learned with a message counter at its cap.
@@ -164,7 +163,6 @@ class FrameClaim:
     """
     broken: int = 0
     """A literal that is true if the property is violated in the frame, or a handler fails there."""
-    _handler_errors: list[tuple[int, Any]] = field(factory=list)
     _known: set[int] = field(factory=set)
     """The parts that are fully tabulated for this frame."""
     _learned: int = 0
@@ -184,7 +182,6 @@ class FrameClaim:
             if copies:
                 self.solver.add(-literal, copies[0])
             self.solver.add(literal, -value, *(-one for one in copies[:1]))
-            self._handler_errors.append((literal, violation))
             violations.append(literal)
         self.broken = self.solver.any_of([*self.parts, *violations])
         self.learn()

@@ -65,10 +65,6 @@ class Proof:
     """The result of one attempt at k-induction."""
 
     is_proved: bool
-    k: int
-    """The number of steps that the induction assumes; 0 if the lemmas alone imply the property."""
-    lemmas: tuple[str, ...]
-    """The lemmas that the proof uses, as text."""
     why: str = ""
     """Why the proof failed, if it did."""
 
@@ -85,22 +81,18 @@ class Induction:
 
     automata: Automata
     lemmas: list[Lemma] = field(factory=list)
-    rounds: int = 0
     _met: set[tuple[int, ...]] = field(factory=set)
     """For each state of the random walks, the indices of its true facts."""
     _size: int = 0
 
-    def find_lemmas(self, size: int, deadline: float | None = None) -> bool:
+    def find_lemmas(self, size: int, deadline: float | None = None) -> None:
         """Infer an inductive set of lemmas with at most ``size`` facts each.
 
-        Returns whether all candidates were examined. Raises ``SolverGaveUpError`` at the deadline, and then leaves the
-        previous lemmas in place.
+        Raises ``SolverGaveUpError`` at the deadline, and then leaves the previous lemmas in place.
         """
         facts = list(_facts(self.automata, whole=size > 2))
         candidates = self._never_seen_together(facts[:MAX_FACTS], size)
-        looked_at = candidates[:MAX_CANDIDATES]
-        self.lemmas = self._inductive(looked_at, deadline)
-        return len(facts) <= MAX_FACTS and len(candidates) == len(looked_at)
+        self.lemmas = self._inductive(candidates[:MAX_CANDIDATES], deadline)
 
     def _never_seen_together(self, facts: list[Fact], size: int) -> list[Lemma]:
         """Return the sets of facts that were never true together on a random walk, and that no lemma subsumes."""
@@ -151,7 +143,6 @@ class Induction:
         sieve = _CandidateFilter(candidates)
         rng = random.Random(1)
         while len(sieve.kept):
-            self.rounds += 1
             some = solver.variable()
             solver.add(-some, *(broken[number] for number in sieve.kept))
             solution = solver.solve([some, *(assumed[number] for number in sieve.kept)])
@@ -206,7 +197,7 @@ class Induction:
         for _ in range(k):
             path_frames.append(frames.frame(None))
             frames.step(path_frames[-2], path_frames[-1])
-        watches = [FrameClaim(claim, solver, frame, frames.cap) for frame in path_frames]
+        watches = [FrameClaim(claim, solver, frame) for frame in path_frames]
         for frame in path_frames:
             self._claim(solver, frame)
         for watch in watches[:-1]:
@@ -218,8 +209,8 @@ class Induction:
                 # relies on one, either as an assumption in the earlier frames or as a conclusion in the last.
                 if False in watches[-1].are_capped or any(True in watch.are_capped for watch in watches[:-1]):
                     why = f"it depends on the copies of a message in flight, which are counted only up to {frames.cap}"
-                    return Proof(False, k, (), why)
-                return Proof(True, k, ())
+                    return Proof(False, why)
+                return Proof(True)
             is_refined = False
             for number, (watch, frame) in enumerate(zip(watches, path_frames, strict=True)):
                 values = frames.values_in(frame, solution)
@@ -233,7 +224,7 @@ class Induction:
                 watch.learn()
             if not is_refined:
                 why = "a step from a possibly unreachable state violates it"
-                return Proof(False, k, (), why)
+                return Proof(False, why)
 
 
 class _CandidateFilter:

@@ -54,7 +54,6 @@ class Solver:
         self.deadline = deadline
         self.variables = 0
         self.clauses = 0
-        self.questions = 0
         self._waiting: list[str] = []
         self._terms: dict[int, Any] = {}
 
@@ -115,7 +114,6 @@ class Solver:
             head = f"p cnf {self.variables} {len(self._waiting)}\n"
             self._solver.from_string(head + "".join(self._waiting))
             self._waiting.clear()
-        self.questions += 1
         literals = [self._literal(one) for one in assumptions]
         if self.deadline is not None:
             left = self.deadline - time.monotonic()

@@ -78,7 +78,6 @@ class _Side(NamedTuple):
 class _Replicas:
     """The uninterpreted strategy of all replicas."""
 
-    count: int
     z3: Any
     context: Any
     _functions: dict[str, Any] = field(factory=dict)
@@ -235,7 +234,7 @@ def _begin(replicas: int) -> tuple[Any, _Replicas]:
     z3 = load_z3()
     if replicas < 2:
         raise UsageError(f"replicas must be 2 or more, not {replicas}.")
-    return z3, _Replicas(replicas, z3, new_context())
+    return z3, _Replicas(z3, new_context())
 
 
 def _solver(strategy: _Replicas) -> Any:
