@@ -119,8 +119,8 @@ class DecisionProcess:
         values[list(self.can_be_sure(goals))] = 1  # exactly
         return values, policy
 
-    def least_reward(self, goals: set[int]) -> tuple[Any, dict[int, Alternative]]:
-        """Return each state's minimum expected reward until a goal, and the policy for it.
+    def least_reward(self, goals: set[int]) -> Any:
+        """Return each state's minimum expected reward until a goal.
 
         Infinite where no adversary reaches a goal with probability 1.
         """
@@ -128,13 +128,13 @@ class DecisionProcess:
         values = np.full(len(self.alternatives), np.inf)
         values[list(goals)] = 0
         choices = {state: self._alternatives_within(state, sure) for state in sorted(sure - goals)}
-        policy = _iterate_policy(
+        _iterate_policy(
             values, choices, self._proper_policy(choices, goals), is_greatest=False, with_reward=True
         )
-        return values, policy
+        return values
 
-    def greatest_reward(self, goals: set[int]) -> tuple[Any, dict[int, Alternative]]:
-        """Return each state's maximum expected reward until a goal, and the policy for it.
+    def greatest_reward(self, goals: set[int]) -> Any:
+        """Return each state's maximum expected reward until a goal.
 
         Infinite where some adversary misses the goals with positive probability.
         """
@@ -142,10 +142,8 @@ class DecisionProcess:
         values = np.full(len(self.alternatives), np.inf)
         values[list(goals)] = 0
         choices = {state: list(self.alternatives[state]) for state in sorted(sure - goals)}
-        policy = _iterate_policy(
-            values, choices, dict.fromkeys(choices, 0), is_greatest=True, with_reward=True
-        )
-        return values, policy
+        _iterate_policy(values, choices, dict.fromkeys(choices, 0), is_greatest=True, with_reward=True)
+        return values
 
     def _proper_policy(self, choices: dict[int, list[Alternative]], goals: set[int]) -> dict[int, int]:
         """Return a proper policy: in each state an alternative that may lead closer to a goal."""

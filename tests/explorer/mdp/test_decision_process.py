@@ -68,8 +68,8 @@ def test_minimum_and_maximum_match_the_best_memoryless_strategies(case):
     process = DecisionProcess(alternatives)
     assert process.least_probability(goals)[0] == pytest.approx(np.min(likely, axis=0), abs=1e-9)
     assert process.greatest_probability(goals)[0] == pytest.approx(np.max(likely, axis=0), abs=1e-9)
-    assert process.least_reward(goals)[0] == pytest.approx(np.min(rewards, axis=0), abs=1e-9)
-    assert process.greatest_reward(goals)[0] == pytest.approx(np.max(rewards, axis=0), abs=1e-9)
+    assert process.least_reward(goals) == pytest.approx(np.min(rewards, axis=0), abs=1e-9)
+    assert process.greatest_reward(goals) == pytest.approx(np.max(rewards, axis=0), abs=1e-9)
 
 
 @tried(33, 133, case=processes())
