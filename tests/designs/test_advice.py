@@ -183,6 +183,9 @@ REPAIRS = [
 EARLY_BOTTLENECK = {
     f"everyway.explorer.{name}.MIN_VALUES": 40 for name in ("control.bottleneck", "engines.tables.diagnosis")
 }
+READS_MESSAGES = """\
+def promises(self):  # a link is a bottleneck only if Python has to build its values
+    return [*promises, always(lambda world: all(one.message.number < 3 for one in world.in_flight()), name="wraps")]"""
 WITH_BYSTANDERS = """\
 class Bystander(Node): ...
 def nodes(self): return super().nodes() | {f"N{n}": self.Bystander() for n in range(5)}
@@ -243,7 +246,9 @@ BOUNDS = [
     Advice(
         "a link has many values",
         "advised/stream",
-        Use(NO_FAULTS, "--max-states 600", edits=(("self.count + 1", "(self.count + 1) % 3"),)),
+        Use(
+            NO_FAULTS, "--max-states 600", READS_MESSAGES, edits=(("self.count + 1", "(self.count + 1) % 3"),)
+        ),
         r"or use (--bound messages=\d)",
         ADD_OPTIONS,
         waived="Runs with more in flight are then not checked",
@@ -291,7 +296,7 @@ BOUNDS = [
     Advice(
         "symmetry was assumed",
         "advised/job",
-        Use(ONE_RESTART, body=SIX_WORKERS),
+        Use(ONE_RESTART, "-v", body=SIX_WORKERS),
         r"Use (--no-symmetry)",
         ADD_OPTIONS,
         patches={"everyway.explorer.engines.tables.symmetry.symmetry.MAX_RENAMED_CALLS": 1},
