@@ -110,7 +110,7 @@ class Putting(Protocol):
 
 def test_any_number_of_duplicates_is_given_up_with_the_reason():
     assert undecided_faults(search(Putting(), 0.6)) == [
-        "any number of duplicates: each copy changes A.count, so the state space is infinite"
+        "for any number of duplicates, because each copy changes A.count"
     ]
 
 
