@@ -7,7 +7,7 @@ import random
 
 import pytest
 from testkit.random_cases import CAMPAIGN
-from timer_systems import Actors, Phase, Timer, draw_design, with_phases, with_timers
+from timer_systems import Actors, Note, Phase, Timer, draw_design, with_phases, with_timers
 
 from everyway import Faults, Kind, Limits, Outcome, System, eventually
 from everyway.explorer import Check, Exploration, explore
@@ -116,6 +116,11 @@ def test_a_mere_reply_is_as_good_as_no_reply(seed):
     assert histories(design, seed) == histories(silent, seed)
 
 
+def is_in_flight(sender, to, loop):
+    """Return whether a loop has a state in which a retry fires unseen, because an equal note is still in flight."""
+    return any((one.sender, one.to) == (sender, to) for visit in loop for one in visit.state.in_flight(Note))
+
+
 def test_no_timer_starves_in_the_loop_of_a_violation(seed):
     design = connected(seed)
     for verdict in verdicts(design, seed).values():
@@ -127,7 +132,8 @@ def test_no_timer_starves_in_the_loop_of_a_violation(seed):
             heard = {action.envelope.sender for action in own if action.is_sign_of_life}
             phase = loop[0].state[name].phase  # histories only grow, so a loop stays in one phase
             for handler, timer in (("first", phase.first), ("second", phase.second)):
-                assert not timer or handler in fired or heard & set(timer.awaits or design), (name, handler)
+                if timer and not (timer.is_retry and is_in_flight(name, timer.to, loop)):
+                    assert handler in fired or heard & set(timer.awaits or design), (name, handler)
 
 
 def test_the_tables_find_the_overdue_timers_of_the_reference(seed):
