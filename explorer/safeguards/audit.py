@@ -240,16 +240,17 @@ def _unheeded_messages(sample: Sample, verdicts: Iterable[Verdict]) -> Iterator[
         steps += [(one.state, other.action, other.state) for one, other in pairwise(verdict.path or ())]
     for before, action, after in steps:
         if action.is_late and after != before and (envelope := system.unheeded(before, action)):
-            why = (
-                "on a set network, a delivery that changes nothing is no sign of life"
-                if system.is_kept(envelope)
-                else "a mere reply is no sign of life; begin the step with self.stay(), as in self.stay().send(...), "
-                "if it should reset the timeout"
-            )
-            yield Finding(
-                "timeout-despite-messages",
+            summary = (
                 f"{system.roles[envelope.to]}: timeout {action.handler} fires although "
                 f"{hyphenated(type(envelope.message).__name__)} from {system.roles[envelope.sender]} keeps arriving: "
-                f"{why}",
-                is_assumption=True,
             )
+            if system.is_kept(envelope):
+                summary += "on a set network, a delivery that changes nothing is no sign of life"
+                advice = ""
+            else:
+                summary += "a mere reply is no sign of life"
+                advice = (
+                    "; begin the step with self.stay(), as in self.stay().send(...), "
+                    "if it should reset the timeout"
+                )
+            yield Finding("timeout-despite-messages", summary + advice, is_assumption=True, summary=summary)

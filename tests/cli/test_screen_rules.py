@@ -143,6 +143,7 @@ def test_an_assumption_can_be_stated_without_its_advice():
         TIMEOUT_WAITED,
         "timeouts do not fire while the choice ping is possible; to let them fire first, ...",
         is_assumption=True,
+        summary="timeouts do not fire while the choice ping is possible",
     )
     other = Finding("library-impure", "it calls time(); only one result was explored", is_assumption=True)
     assert other_assumptions([waited, other]) == [waited.text, other.text]

@@ -4,6 +4,7 @@ import pytest
 
 from everyway import Outcome, Verdict, always, check
 from everyway.explorer.control.statistics import Statistics
+from everyway.language.finding import Finding
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -22,6 +23,7 @@ def trace():
         (verdict, {"waits", "followed_to", "early_heal", "undecided_by"}),
         (Statistics, {"is_capped", "is_lookahead_cut"}),
         (trace, {"is_warning", "round", "starves_timer", "setbacks", "missing_step"}),
+        (lambda: Finding("early-heal", "it heals"), {"summary"}),
     ],
 )
 def test_missing_fields_get_their_defaults(make, new_fields):

@@ -207,7 +207,7 @@ def test_combined_passes_keep_the_narrowest_restriction_on_heals():
     narrowed = with_early_heal(passed, EarlyHeal(Bound.parse("n=2"), is_narrowed=True))
     level = evolve(passed, waits=Waits.LEVEL, followed_to=Bound.parse("n=64"))
     assert weakest([level, healed]).why == (
-        "reaching the goal took no longer with the bound doubled to n ≤ 64; the partition heals while n ≤ 4"
+        "waits did not get longer when the bound was doubled to n ≤ 64; the partition heals while n ≤ 4"
     )
     assert weakest([healed, narrowed, level]).early_heal == narrowed.early_heal
     unfollowed = evolve(passed, why="too many", waits=Waits.UNFOLLOWED)
