@@ -34,6 +34,8 @@ class HandlerOutcome:
     """For a timeout: the variable cells that it read or wrote. It is postponed while other nodes write them."""
     timers: TimerUpdate | None = None
     """The change to the timers of a ``Server``."""
+    ends_call: bool = False
+    """Whether the step is the timeout of a call, which closes that call."""
 
     @property
     def is_triggered(self) -> bool:

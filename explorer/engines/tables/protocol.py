@@ -10,7 +10,7 @@ import math
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cache, partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from everyway.explorer.control.time_limit import TimeLimit
 from everyway.language.action import Action, Kind
@@ -26,6 +26,7 @@ from everyway.language.semantics.call_changes import Change
 from everyway.language.semantics.fault_steps import as_wipes
 from everyway.language.semantics.handler_outcome import HandlerOutcome
 from everyway.language.semantics.resending import is_at_limit, note_withheld
+from everyway.language.semantics.timeouts.wait_order import TimerTraits
 from everyway.language.semantics.undeliverable import omits_copy, relevant_copies
 from everyway.language.semantics.updates import link_after_change, link_after_send
 from everyway.language.system import System
@@ -48,6 +49,18 @@ _MESSAGE_FAULTS = {"losses": Kind.LOSS, "duplicates": Kind.DUPLICATION}
 """The faults that strike a message, by their budgets."""
 
 
+class TimeoutWait(NamedTuple):
+    """What a timeout waits for. Nodes and cells are given by their positions."""
+
+    nodes: frozenset[int] = frozenset()
+    """The awaited nodes that can reach it."""
+    listened: frozenset[int] = frozenset()
+    """The nodes whose messages and writes reset it; all nodes if it awaits none."""
+    touched: frozenset[int] = frozenset()
+    """The cells whose writes count."""
+    traits: TimerTraits = TimerTraits()
+
+
 class ProtocolTables(ProtocolParts):
     """The tables of a protocol under its faults.
 
@@ -67,9 +80,8 @@ class ProtocolTables(ProtocolParts):
         self._crashed: dict[tuple[Node, Node], int] = {}
         """A node's value number after a crash, by its state and its initial state, which include its name."""
         self._contents: dict[tuple[int, int], Counter[Envelope]] = {}
-        self.awaited: list[tuple[frozenset[int], frozenset[int], frozenset[int]]] = [(frozenset(),) * 3]
-        """What timeouts wait for, as triples: the reachable awaited nodes; the nodes whose messages and writes delay
-        the timeout (all, if it names none); and the cells whose writes count."""
+        self.awaited: list[TimeoutWait] = [TimeoutWait()]
+        """The distinct waits of the timeouts, by ``TableMove.awaits``."""
         self.ordinary: list[Source] = []
         self.late: list[Source] = []
         self.premature: list[Source] = []
@@ -724,7 +736,7 @@ class ProtocolTables(ProtocolParts):
         reached = [name for name in names if name not in unheard]
         nodes, listened = (frozenset(map(self._position.__getitem__, some)) for some in (reached, names))
         listened = frozenset() if self._is_clocked(i) else listened or frozenset(range(len(self.names)))
-        awaited = nodes, listened, outcome.touched
+        awaited = TimeoutWait(nodes, listened, outcome.touched, TimerTraits.of(outcome))
         if awaited not in self.awaited:
             self.awaited.append(awaited)
         return self.awaited.index(awaited)

@@ -36,7 +36,7 @@ def comes_to_rest(search: Explored) -> bool:
 
 def _all_blocks_rest(search: TableSearch) -> bool:
     expander = search.worker.expander
-    has_held_timeouts = any(awaited for awaited, _, _ in search.tables.awaited)
+    has_held_timeouts = any(wait.nodes for wait in search.tables.awaited)
 
     def steps_and_retries(rows: Rows) -> Steps:
         return expander.retries.expand(rows)[0]

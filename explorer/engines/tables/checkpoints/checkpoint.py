@@ -457,7 +457,7 @@ def _restore_search(search: TableSearch, stored: StoredCheckpoint, *, is_upgrade
 
 def _add_onward_timeouts(search: TableSearch) -> None:
     """Give an earlier format the ``onward`` pointers by which the search finds retry cycles."""
-    if not search.tables.late or not any(awaited for awaited, _, _ in search.tables.awaited):
+    if not search.tables.late or not any(wait.nodes for wait in search.tables.awaited):
         return
     store, is_expanded = search.store, search.order.is_expanded()
     for some in slices(len(is_expanded), MAX_BLOCK):
