@@ -4,10 +4,12 @@ The states are those of the reference semantics. Every other engine must count a
 """
 
 import random
+from itertools import permutations
 
 import pytest
+from testkit.automata import REPLY, automata, awaiting
 from testkit.random_cases import CAMPAIGN
-from timer_systems import Actors, Note, Phase, Timer, draw_design, with_phases, with_timers
+from timer_systems import Actors, Note, Phase, Query, Timer, draw_design, with_phases, with_timers
 
 from everyway import Faults, Kind, Limits, Outcome, System, eventually
 from everyway.explorer import Check, Exploration, explore
@@ -114,6 +116,40 @@ def test_a_mere_reply_is_as_good_as_no_reply(seed):
     design["P"] = (Phase(Timer("", "A", is_retry=True)),)
     silent = with_phases(design, lambda phase: phase._replace(replies_to=""))
     assert histories(design, seed) == histories(silent, seed)
+
+
+def test_the_order_of_a_choices_alternatives_changes_no_verdict(seed):
+    def kept_alive_by_p(phase):
+        first = phase.first or Timer("", "", is_retry=False)
+        return phase._replace(first=first._replace(awaits=first.awaits + "P"), alive_on=phase.alive_on + "P")
+
+    rng = random.Random(seed)
+    design = with_phases(draw_design(rng, rng.choice(["AB", "AB", "ABC"])), kept_alive_by_p, "A")
+    client = Phase(polls="A", may_leave=rng.random() < 0.5)
+    outcomes = []
+    for requests in ((Query(), Note()), (Note(), Query())):
+        found = verdicts(design | {"P": (client._replace(requests=requests),)}, seed)
+        outcomes.append({name: verdict.outcome for name, verdict in found.items()})
+    assert outcomes[0] == outcomes[1]
+    assert Outcome.UNKNOWN not in outcomes[0].values()
+
+
+def test_the_order_of_requests_that_stop_and_restart_a_timer_changes_no_verdict(seed):
+    rng = random.Random(seed)
+    phases, done = range(rng.choice([2, 3])), 3
+    server = [(phase, name, rng.choice([REPLY, REPLY, *phases]), "A!z") for phase in phases for name in "xy"]
+    server += [
+        (phase, "timeout", rng.choice([done, done, *phases])) for phase in phases if rng.random() < 0.7
+    ]
+    server = awaiting(rng.choice(["", "A", "B"]), *server)
+    requests = [(0, "choice", 1, "B!x"), (0, "choice", 1, "B!y"), *rng.choice([[], [(0, "choice", 2)]])]
+    promise = eventually(lambda world: world["B"].phase == done or world["A"].phase == 2, name="it ends")
+    outcomes = set()
+    for alternatives in permutations(requests):
+        system = automata([*alternatives, (1, "z", 0)], server)
+        [verdict] = decide(Check(system, [promise]), PORTFOLIO, audit_extent=AuditExtent.NONE).verdicts
+        outcomes.add(verdict.outcome)
+    assert len(outcomes) == 1
 
 
 def is_in_flight(sender, to, loop):

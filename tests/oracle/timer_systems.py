@@ -13,6 +13,10 @@ class Note(Message): ...
 class Reply(Message): ...
 
 
+class Query(Message):
+    """Ends no phase, and is no sign of life."""
+
+
 class Timer(NamedTuple):
     awaits: str
     """Names of nodes, one letter each. The node's own name stands for ``awaiting="id"``."""
@@ -33,6 +37,8 @@ class Phase(NamedTuple):
     """The senders whose note is a sign of life."""
     replies_to: str = ""
     """The senders whose note gets a mere reply."""
+    requests: tuple[Message, ...] = (Note(),)
+    """The alternatives with which the choice polls."""
 
 
 @frozen
@@ -64,8 +70,8 @@ class Actor(Node):
     @choice
     def poll(self):
         if self.phase.polls:
-            poll = self.send(self.phase.polls, Note())
-            return [poll, self.end("c")] if self.phase.may_leave else poll
+            polls = [self.send(self.phase.polls, request) for request in self.phase.requests]
+            return [*polls, self.end("c")] if self.phase.may_leave else polls
 
     @on(Note)
     def hear(self, _, sender):
@@ -76,7 +82,7 @@ class Actor(Node):
         if sender in self.phase.replies_to:
             return self.send(sender, Reply())
 
-    @on(Reply)
+    @on(Reply, Query)
     def ignore(self):
         return None
 
