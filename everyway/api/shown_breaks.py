@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from everyway.api.awaited_nodes import awaited_nodes, is_about_survivors
 from everyway.explorer import Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import System, World
@@ -68,7 +69,10 @@ def needs_lasting_fault(found: Break) -> bool:
     prop, path = found.verdict.property, found.verdict.path
     if path and _is_about_progress(found) and not prop.repairs:
         return bool(LastingFaults.of(found.check.system, [path[-1].state]))
-    return bool(lasting_in(found))
+    lasting = lasting_in(found)
+    if lasting.down and not lasting.is_split and is_about_survivors(found.verdict):
+        return bool(awaited_nodes(found.verdict))  # otherwise the dead node is what the promise is about
+    return bool(lasting)
 
 
 def lasting_in(found: Break) -> LastingFaults:
