@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 from attrs import define, frozen
@@ -15,6 +15,8 @@ from .cycles import Component
 from .graph import NO_CLASS
 from .product import Product
 
+MAX_DETOURS = 50
+"""Number of steps of a component through which ``lassos_of`` leads a loop. One of each class comes first."""
 STAYS = -2
 """Replaces the fairness class where a run that has ended stays in its state."""
 
@@ -29,31 +31,23 @@ class Lasso:
     """The fairness class and target of each step in the loop; empty if the run ends."""
 
 
-class InnerStep(NamedTuple):
-    """A step within a component. Its places are given by their positions in the candidate graph."""
-
-    source: int
-    fairness_class: int
-    target: int
-
-
-def inner_steps(component: Component) -> Iterator[InnerStep]:
-    """Yield the steps within a component, beginning with one of each fairness class."""
+def lassos_of(component: Component) -> Iterator[Lasso]:
+    """Yield a short lasso through a component, then lassos with one detour each, and last one with all detours."""
+    yield _lasso(component, [])
     arena, is_member = component.arena, component.is_member
     is_inside = np.repeat(is_member, np.diff(arena.begins)) & is_member[arena.targets]
     steps = np.flatnonzero(is_inside & (arena.classes != NO_CLASS))
-    _, firsts = np.unique(arena.classes[steps], return_index=True)
-    for step in np.concatenate([steps[firsts], np.delete(steps, firsts)]):
-        source = int(np.searchsorted(arena.begins, step, side="right")) - 1
-        yield InnerStep(source, int(arena.classes[step]), int(arena.targets[step]))
+    _, first_of_class = np.unique(arena.classes[steps], return_index=True)
+    detours = np.concatenate([steps[first_of_class], np.delete(steps, first_of_class)])[:MAX_DETOURS].tolist()
+    yield from (_lasso(component, [step]) for step in detours)
+    yield _lasso(component, detours)
 
 
-def lasso_of(component: Component, via: Sequence[InnerStep] = ()) -> Lasso:
-    """Return a short lasso through a component, whose loop takes the steps ``via``."""
+def _lasso(component: Component, detours: list[int]) -> Lasso:
     product = component.arena.product
     stem = _stem(product, int(component.arena.places[component.entry]))
     states = product.graph.states
-    steps = [(cls, state) for cls, state in _LoopSearch(component).walk(via) if cls != STAYS]
+    steps = [(cls, state) for cls, state in _LoopSearch(component).walk(detours) if cls != STAYS]
     return Lasso(_without_repeats([place % states for place in stem]), steps)
 
 
@@ -79,15 +73,16 @@ class _LoopSearch:
         """The step by which the current search reached each place; all -1 between searches."""
         self._enabled: dict[int, frozenset[int]] = {}
 
-    def walk(self, via: Sequence[InnerStep]) -> list[tuple[int, int]]:
-        """Return the steps of a fair accepting loop from the entry, each as fairness class and target state."""
+    def walk(self, detours: list[int]) -> list[tuple[int, int]]:
+        """Return the steps of a fair accepting loop via some steps, each as fairness class and target state."""
         here = self.entry
         path: list[tuple[int, int]] = []
-        for step in via:
-            if here != step.source:
-                path += self._shortest(here, Goal(is_met=partial(np.equal, step.source)))
-            path.append((step.fairness_class, step.target))
-            here = step.target
+        for step in detours:
+            source = int(np.searchsorted(self.arena.begins, step, side="right")) - 1
+            if here != source:
+                path += self._shortest(here, Goal(is_met=partial(np.equal, source)))
+            here = int(self.arena.targets[step])
+            path.append((int(self.arena.classes[step]), here))
         while not path or here != self.entry or self._next_goal(path) is not None:
             goal = self._next_goal(path) or Goal(is_met=lambda positions: positions == self.entry)
             path += self._shortest(here, goal)

@@ -24,7 +24,7 @@ from everyway.explorer import Check
 from everyway.explorer.decide import decide
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.tables import retry_cycles
-from everyway.explorer.liveness import decision
+from everyway.explorer.liveness import lasso
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.testing import CounterexampleFound, assert_kept
 
@@ -179,7 +179,7 @@ def test_a_loop_that_renews_a_lease_by_another_alternative_of_one_choice_is_foun
 
 @IN_BOTH_ORDERS
 def test_the_second_search_does_not_discard_a_resetting_loop_that_the_first_has_missed(requests, monkeypatch):
-    monkeypatch.setattr(decision, "MAX_STEPS_TRIED_AS_RESETS", 0)
+    monkeypatch.setattr(lasso, "MAX_DETOURS", 0)
     assert check(model(A=client(requests), B=session()), leaves("B")).outcome is not Outcome.HOLDS
 
 

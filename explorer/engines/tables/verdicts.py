@@ -327,11 +327,12 @@ def find_lassos(
 
 
 def _find_lasso(search: ExploredStates, prop: Property, graph: StateGraph) -> Lasso | None:
-    from everyway.explorer.liveness.decision import find_lasso
+    from everyway.explorer.liveness.decision import violating_lassos
 
     _count_premises(search, prop)
     with search.time_limit:
-        return find_lasso(prop, graph, search.marked, search.system, partial(_claim, search))
+        lassos = violating_lassos(prop, graph, search.marked, search.system, partial(_claim, search))
+        return next(lassos, None)
 
 
 def _count_premises(search: ExploredStates, prop: Property) -> None:

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from everyway.explorer.liveness.decision import find_lasso
+from everyway.explorer.liveness.decision import violating_lassos
 from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 from everyway.explorer.liveness.pending import Obligation
 from everyway.explorer.liveness.reachability import Mask, Numbers, Reachability, mask_of
@@ -148,8 +148,8 @@ class WaitSearch:
         # The search has no step out of a goal that need not last, so the same formula serves both kinds.
         lasts = reduce(Either, [finally_(globally(Atom(atom))) for atom in self._escapes])
         prop = Property("lasts", PropertyKind.TEMPORAL, self._goal.predicate, formula=lasts)
-        lasso = find_lasso(prop, graph, self._truths.__getitem__, self._region.system, lambda _: None)
-        if lasso is None:
+        lassos = violating_lassos(prop, graph, self._truths.__getitem__, self._region.system, lambda _: None)
+        if (lasso := next(lassos, None)) is None:
             return None
         states = [*lasso.stem, *(state for _, state in lasso.loop)]
         classes = [NO_CLASS for _ in lasso.stem[1:]] + [number for number, _ in lasso.loop]
