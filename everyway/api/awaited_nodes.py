@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import cast
 
 from attrs import evolve
 
@@ -40,9 +41,11 @@ def awaited_nodes(verdict: Verdict) -> list[str]:
     if verdict.stall is not None:
         return _dead_majorities(world)
     if goal.kind is PropertyKind.TEMPORAL and verdict.loop is not None:
-        if (missed := _missed_goal(verdict)) is None:
+        atoms = deciding_atoms(stated_formula(goal), states, verdict.loop)
+        if not atoms:
             return _dead_majorities(world)
-        goal, failing = missed
+        goal, position = atoms[-1]
+        failing = cast(World, states[position])
         is_met_if_all_are_up = goal.judge(failing) is not None and goal.judge(_all_up(failing)) is None
         if is_met_if_all_are_up and is_about_survivors(verdict):
             return []  # with restarts, the promise would require nothing
@@ -52,30 +55,16 @@ def awaited_nodes(verdict: Verdict) -> list[str]:
 
 
 def is_about_survivors(verdict: Verdict) -> bool:
-    """Return whether a loop misses a goal that says what the other nodes must do while one is down.
-
-    Such a goal asks which nodes are up, but reads no field of a dead node, even if that node were up.
-    """
-    if (missed := _missed_goal(verdict)) is None:
-        return False
-    goal, world = missed
-    reads = [read for one in (world, _all_up(world)) for read in recorded([one], goal.judge)[1]]
-    reads_dead_node = any(read.part == "node" and not world.up[read.position] for read in reads)
-    return not reads_dead_node and any(read.part == "up" for read in reads)
-
-
-def _missed_goal(verdict: Verdict) -> tuple[Property, World] | None:
-    """Return the atom that decides the violation of a temporal promise, and the state in which it does."""
-    promise = without_boundary(verdict.property)
+    """Return whether a loop misses a goal that asks who is up, and would read no dead node's field if it were up."""
+    promise, states = without_boundary(verdict.property), [visit.state for visit in verdict.path or ()]
     if promise.kind is not PropertyKind.TEMPORAL or verdict.loop is None:
-        return None
-    states = [visit.state for visit in verdict.path or ()]
-    atoms = deciding_atoms(stated_formula(promise), states, verdict.loop)
-    if not atoms:
-        return None
-    atom, position = atoms[-1]
-    world = states[position]
-    return (atom, world) if isinstance(world, World) else None
+        return False
+    for goal, position in deciding_atoms(stated_formula(promise), states, verdict.loop)[-1:]:
+        world = cast(World, states[position])
+        reads = [read for one in (world, _all_up(world)) for read in recorded([one], goal.judge)[1]]
+        reads_dead_node = any(read.part == "node" and not world.up[read.position] for read in reads)
+        return not reads_dead_node and any(read.part == "up" for read in reads)
+    return False
 
 
 def _all_up(world: World) -> World:

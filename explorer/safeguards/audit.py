@@ -19,6 +19,7 @@ from everyway.explorer.engines.reference.sample import Sample
 from everyway.explorer.mistakes.awaited_choices import awaited_choices
 from everyway.explorer.mistakes.purity import Purity
 from everyway.explorer.mistakes.reset_timers import reset_timers
+from everyway.explorer.mistakes.timer_order import orders_in_sample
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -166,6 +167,7 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None
         findings = tuple(dict.fromkeys(_unheeded_messages(sample, verdicts)))
         if claims:
             findings += tuple(awaited_choices(sample, [verdict.property for verdict in verdicts]))
+        findings += tuple(dict.fromkeys(orders_in_sample(sample, verdicts, claims)))
         if search is not None:
             findings += tuple(reset_timers(sample, _unsuspected_handlers(verdicts, search)))
     refuted = {prop: found for prop in claims if (found := sample.refutation(prop)) is not None}

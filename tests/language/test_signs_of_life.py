@@ -4,6 +4,7 @@ import warnings
 
 import pytest
 from attrs import evolve, frozen
+from testkit.automata import REPLY, Automata, Automaton, awaiting
 
 from everyway import (
     Limits,
@@ -116,6 +117,16 @@ def test_a_mere_reply_does_not_reset_it_and_the_trace_says_so(engine, reply):
     assert outcomes(report) == [Outcome.VIOLATED, Outcome.HOLDS]
     step = report.trace(report["keeps its office"]).steps[-1]
     assert step.note == "timeout: a mere reply to beat from leader does not reset it"
+
+
+def test_a_mere_reply_to_a_heartbeat_on_a_timer_is_named_too():
+    nodes = Automaton(((0, "timeout", 0, "B!x"),)), awaiting("A", (0, "x", REPLY, "A!y"), (0, "timeout", 1))
+    report = check(Automata(nodes), never(lambda world: world["B"].phase == 1, name="takes over"))
+    assert (
+        report.trace(report.verdicts[0]).steps[-1].note
+        == "timeout: a mere reply to x from A does not reset it"
+    )
+    assert "timeout-despite-messages" in [finding.code for finding in report.findings]
 
 
 def test_on_a_set_network_the_trace_says_that_repeated_messages_do_not_count():

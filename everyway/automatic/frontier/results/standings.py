@@ -27,6 +27,7 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.frontier.space.inference import REPAIRABLE, REPAIRED_FAULTS
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
+from everyway.explorer.mistakes.timer_order import order_in_run
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
 from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict, Waits
@@ -178,6 +179,8 @@ def conclude_standings(
     verdicts, doubts = [], {}
     for standing in standings:
         prop = standing.property
+        for bug in (found for found in reversed(standing.breaks) if found.is_mistake):
+            findings = [*order_in_run(bug.check.system, bug.verdict), *findings]
         is_broken_as_given = any(not found.combination.size for found in standing.breaks)
         waits = Waits.ENDED if is_broken_as_given else standing.waits
         verdicts.append(
