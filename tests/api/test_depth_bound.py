@@ -32,9 +32,10 @@ def test_an_invariant_fails_from_the_length_of_its_shortest_counterexample(engin
 
 
 @each_engine
-def test_a_step_back_to_a_known_state_counts_towards_the_depth(engine):
+@pytest.mark.parametrize("search", ["bfs", "dfs"])
+def test_a_step_back_to_a_known_state_counts_towards_the_depth(engine, search):
     rises = every_step(lambda before, action, after: after["A"].phase > before["A"].phase, name="rises")
-    assert_first_fails_at(6, automata([*CHAIN, (5, "choice", 0)]), rises, engine=engine)
+    assert_first_fails_at(6, automata([*CHAIN, (5, "choice", 0)]), rises, engine=engine, search=search)
 
 
 class NeverFinal(Automata):

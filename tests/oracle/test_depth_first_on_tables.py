@@ -2,10 +2,11 @@
 
 import pytest
 from hypothesis import strategies as st
+from testkit.automata import automata, in_phase
 from testkit.generated_systems import Case, cases
 from testkit.random_cases import tried
 
-from everyway import Limits, System, always, every_step, never, possible, recoverable
+from everyway import Limits, Outcome, System, always, check, every_step, never, possible, recoverable
 from everyway.explorer import Check, Exploration, explore
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants import no_deadlock
@@ -84,14 +85,36 @@ def test_batched_search_gives_the_same_results(case, goal):
 shallow = st.builds(Limits, max_depth=st.integers(0, 9), max_states=st.sampled_from([600, 600, 25]))
 
 
-@tried(9, 20, case=cases(), goal=st.integers(1, 5), limits=shallow)
-def test_depth_limited_search_gives_the_same_results_with_shortest_paths(case, goal, limits):
+@tried(9, 60, case=cases(), goal=st.integers(1, 5), limits=shallow, block=st.sampled_from([1, None]))
+def test_depth_limited_search_covers_the_states_of_breadth_first_search(case, goal, limits, block):
     expected = Exploration(case.system(), promises(goal), limits=limits).run()
-    found = TableSearch(case.system(), promises(goal), search="dfs", limits=limits).run()
-    assert (found.stopped_by, found.statistics.states) == (expected.stopped_by, expected.statistics.states)
-    if not expected.stopped_by:
-        for ours, theirs in zip(found.verdicts(), expected.verdicts(), strict=True):
-            assert (ours.outcome, ours.path, ours.is_shortest) == (theirs.outcome, theirs.path, True)
+    found = TableSearch(case.system(), promises(goal), search="dfs", limits=limits, block=block).run()
+    ours, theirs = found.statistics, expected.statistics
+    assert (found.stopped_by, ours.states) == (expected.stopped_by, theirs.states)
+    if expected.stopped_by:
+        return
+    assert (ours.transitions, ours.ends, ours.cut) == (theirs.transitions, theirs.ends, theirs.cut)
+    assert {found.world(number) for number in range(ours.states)} == set(expected.states)
+    assert max(len(found.path_to(number)) - 1 for number in range(ours.states)) <= limits.max_depth
+    outcomes = [(verdict.outcome, set(verdict.trapped)) for verdict in expected.verdicts()]
+    assert [(verdict.outcome, set(verdict.trapped)) for verdict in found.verdicts()] == outcomes
+
+
+def test_a_depth_limit_that_no_path_reaches_changes_nothing():
+    options = {"partitions": 1, "search": "dfs", "max_states": 800}
+    unbounded, bounded = (check("3pc", "agreement", max_depth=depth, **options) for depth in (None, 50))
+    assert bounded.outcome is Outcome.VIOLATED
+    assert bounded["agreement"].path == unbounded["agreement"].path
+
+
+def test_a_state_beyond_a_detour_is_found_on_the_shorter_path():
+    detour = [(0, "choice", 1), (1, "choice", 2), (2, "choice", 3), (3, "choice", 4)]
+    system = automata([*detour, (0, "choice", 5), (5, "choice", 3), (4, "choice", 6), (6, "choice", 7)])
+    promise = never(in_phase("A", 6), name="six")
+    search = TableSearch(system, [promise], search="dfs", limits=Limits(max_depth=4), block=1).run()
+    [verdict] = search.verdicts()
+    assert [visit.state["A"].phase for visit in verdict.path] == [0, 5, 3, 4, 6]
+    assert (search.statistics.states, search.statistics.cut) == (7, 1)
 
 
 @pytest.mark.slow

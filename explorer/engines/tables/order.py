@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 
@@ -149,21 +150,24 @@ class DepthFirst:
 
     Args:
         parts: the parts of the state, which gain values during the search.
+        max_depth: states at this depth are set aside until ``reopen`` puts them on the stack.
     """
 
     is_by_number = False
     is_waiting = True
 
-    def __init__(self, parts: Sequence[Part]) -> None:
-        self._parts = parts
+    def __init__(self, parts: Sequence[Part], max_depth: float = math.inf) -> None:
+        self._parts, self._max_depth = parts, max_depth
         self.depth = 0
         self._deepest = 0
         """The number of the first state at that depth."""
         self._stack, self._depths = GrowingArray(np.int64), GrowingArray(np.int32)
+        self.at_limit = GrowingArray(np.int64)
+        """The states that were set aside."""
 
     @property
     def passed(self) -> int:
-        """The number of expanded states."""
+        """The number of states that were expanded or set aside."""
         return self._depths.count - self._stack.count
 
     def add(self, store: Store) -> None:
@@ -172,8 +176,23 @@ class DepthFirst:
         parents = store.read("parents", slice(first, store.count))
         depths = self._depths.read(parents) + 1 if first else np.zeros_like(parents)
         self._depths.add(depths)
-        self._stack.add(np.arange(first, store.count)[::-1])
+        self._push(np.arange(first, store.count), depths < self._max_depth)
         self._note_depths(first, depths)
+
+    def _push(self, numbers: Numbers, is_open: Mask) -> None:
+        """Put the open ones of some states on the stack, with the first on top, and set the others aside."""
+        self._stack.add(numbers[is_open][::-1])
+        self.at_limit.add(numbers[~is_open])
+
+    def reopen(self, is_open: Mask) -> None:
+        """Move the states of ``at_limit`` that a mask over all states selects to the stack."""
+        numbers, self.at_limit = self.at_limit.items, GrowingArray(np.int64)
+        self._push(numbers, is_open[numbers])
+
+    @property
+    def depths(self) -> Numbers:
+        """A writable view of the length of the known path to each state."""
+        return self._depths.items
 
     def _note_depths(self, first: int, depths: Numbers) -> None:
         """Update the greatest depth, given the depths of the states from number ``first`` on."""
@@ -209,7 +228,7 @@ class DepthFirst:
     def is_expanded(self) -> Mask:
         """Return which states were expanded."""
         found = np.ones(self._depths.count, np.bool_)
-        found[self._stack.items] = False
+        found[self._stack.items] = found[self.at_limit.items] = False
         return found
 
     def nearest(self, among: Mask) -> int:
@@ -218,11 +237,13 @@ class DepthFirst:
 
     def arrays(self) -> dict[str, Array]:
         """Return the arrays to store in a checkpoint."""
-        return {"stack": self._stack.items, "depths": self._depths.items}
+        arrays = {"stack": self._stack.items, "depths": self._depths.items}
+        return arrays if self._max_depth == math.inf else {**arrays, "at_limit": self.at_limit.items}
 
     def restore(self, arrays: Mapping[str, Array]) -> None:
         """Restore the order from a checkpoint's arrays."""
-        self._stack.count = self._depths.count = 0
+        self._stack.count = self._depths.count = self.at_limit.count = 0
+        self.at_limit.add(arrays.get("at_limit", ()))
         self._stack.add(arrays["stack"])
         self._depths.add(arrays["depths"])
         self.depth = self._deepest = 0

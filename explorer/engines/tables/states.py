@@ -131,6 +131,10 @@ class MemoryStore:
         """Set the ``onward`` column of the given states."""
         self._columns["onward"].write(numbers, onward)
 
+    def set_parents(self, numbers: Numbers, parents: Numbers) -> None:
+        """Replace the parents of the given states."""
+        self._columns["parents"].write(numbers, parents)
+
     def rewrite(self, rewritten: LayoutChange) -> None:
         """Convert all rows to another layout."""
         self._rows.make_room(0, self._memory, rewritten.new.words)

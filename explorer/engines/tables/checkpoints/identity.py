@@ -43,7 +43,7 @@ def require_same_check(
     then, now = {"bound": {}, **contents["system"]}, identity(search)
     if (
         then["class"].rpartition(".")[2] != now["class"].rpartition(".")[2]
-        or any(then[name] != now[name] for name in ("bound", "max_depth", "is_shortest"))
+        or any(then[name] != now[name] for name in ("bound", "max_depth"))
         or budgets(then) != budgets(now)
         or (not is_upgraded and any(then[name] != now[name] for name in now.keys() - {"class", "alike"}))
     ):
@@ -57,6 +57,8 @@ def require_same_search(
     then, now = contents["system"], identity(search)
     if then["properties"] != now["properties"]:
         raise OutdatedError("another version of everyway wrote it, for other promises")
+    if then["is_shortest"] != now["is_shortest"]:
+        raise OutdatedError("another version of everyway wrote it, in another search order")
     if difference := changed_setting(then, now):
         raise OutdatedError(f"another version of everyway wrote it, with {difference}")
     if now["alike"] and not then["alike"]:

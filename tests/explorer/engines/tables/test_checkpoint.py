@@ -88,6 +88,11 @@ NO_FENCING = model("lease-lock").variants()["no-fencing"](2)
 SUBJECTS = {
     "all that can break": (market(kind=Starting, crashes=1), PROMISES, {}),
     "cut at a depth": (market(kind=Starting, crashes=1), PROMISES, {"limits": Limits(max_depth=4)}),
+    "depth first to a depth": (
+        market(kind=Starting, crashes=1),
+        PROMISES,
+        {"limits": Limits(max_depth=4), "search": "dfs"},
+    ),
     "names alike": (lambda: System(COMMIT, Faults(crashes=1)), COMMIT.promises(), {}),
     "over time": (lambda: System(Duel()), Duel().promises(), {}),
     "until it is decided": (
