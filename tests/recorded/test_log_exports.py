@@ -406,3 +406,20 @@ def test_the_lines_of_a_table_are_numbered_from_its_title():
 def test_a_banner_that_resembles_a_header_starts_no_table(tmp_path):
     banner = "Starting\nLogging time, node, event\n"
     assert_verdicts(lambda steps: banner + "".join(f"{logfmt(step)}\n" for step in steps), tmp_path)
+
+
+def test_a_banner_above_a_line_of_the_same_width_starts_no_table(tmp_path):
+    banner = "Starting P1 ...\nSubscribed to order, event, payment\nConnected to C, P1, P2\n"
+    assert_verdicts(lambda steps: banner + "".join(f"{logfmt(step)}\n" for step in steps), tmp_path)
+
+
+@pytest.mark.parametrize("delimiter", [",", ";", "\t"])
+@pytest.mark.parametrize("is_first", [False, True])
+@pytest.mark.parametrize(
+    "name", ["duration (ms)", "size, in kB; rounded", "code (0=ok)", "耗时 %", "two\nlines"]
+)
+def test_an_unrelated_column_may_have_any_name(name, is_first, delimiter, tmp_path):
+    def row(step):
+        return {name: 3} | flat(step) if is_first else flat(step) | {name: 3}
+
+    assert_verdicts(lambda steps: table(list(map(row, steps)), delimiter), tmp_path)
