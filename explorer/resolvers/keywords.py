@@ -1,13 +1,14 @@
-"""Says which was set when a keyword is both an option of a function and a parameter of the model."""
+"""Keywords with two meanings: an option that is also a parameter of the model, and a number of ``timeouts``."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from contextvars import ContextVar
 from functools import wraps
-from typing import ParamSpec, TypeVar
+from typing import Any, ParamSpec, TypeVar
 
 from everyway.support.deprecation import warn_at_caller
+from everyway.support.errors import UsageError
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -54,3 +55,14 @@ def log_yielded_keyword(kind: type, name: str) -> None:
         kind.__name__,
         name,
     )
+
+
+def with_counted_timeouts(options: Mapping[str, Any], spelling: str = "{}={}") -> dict[str, Any]:
+    """Return the options with ``timeouts=N`` as ``premature=N``. An error writes a name and a value in ``spelling``."""
+    count = options.get("timeouts")
+    if not str(count).isdecimal():
+        return dict(options)
+    if str(options.get("premature")) not in ("None", str(count)):
+        timeouts, premature = (spelling.format(name, count) for name in ("timeouts", "premature"))
+        raise UsageError(f"{timeouts} means {premature}. Give only one of the two options.")
+    return {**options, "timeouts": None, "premature": count}

@@ -34,12 +34,26 @@ def test_a_name_or_class_takes_a_variant_and_parameters(subject, function, optio
         ("2pc", {"particpants": 3}, "Did you mean 'participants'"),
         ("2pc", {"variant": "textbok"}, "Did you mean 'textbook'"),
         ("2pc", {"within": "1s"}, "belongs to climb"),
+        ("2pc", {"timeouts": 1, "premature": 2}, "timeouts=1 means premature=1"),
         (TwoPhaseCommit(), {"participants": 3}, "needs the model's name or class"),
     ],
 )
 def test_a_wrong_keyword_gets_advice(subject, options, message):
     with pytest.raises(UsageError, match=message):
         check(subject, **options)
+
+
+@pytest.mark.parametrize("count", [1, "1"])
+@pytest.mark.parametrize(
+    ("function", "options"),
+    [(check, {}), (assert_holds, {}), (simulate, {"walks": 2}), (climb, {"max_work": 0.01, "workers": 1})],
+)
+def test_a_number_of_timeouts_means_early_timeouts_as_on_the_command_line(function, options, count):
+    counted, premature = (
+        function("2pc", "agreement", participants=1, **given, **options).check.system
+        for given in ({"timeouts": count}, {"premature": 1})
+    )
+    assert counted.conditions == premature.conditions
 
 
 def test_a_module_is_violated_if_one_of_its_promises_is():
