@@ -185,6 +185,27 @@ def test_a_known_limit_says_whether_it_remains_after_a_restart(kind, printer, cl
     )
 
 
+@pytest.mark.parametrize(
+    ("name", "subject"), [("printed", 'the failure of "printed"'), ("printed " * 12 + "at last", "a failure")]
+)
+def test_a_shortened_ending_keeps_the_failed_recovery(name, subject):
+    class Office(Protocol):
+        assumes = (assume(name, crashes=0),)
+
+        def nodes(self):
+            return {"printer": ForgetfulPrinter()}
+
+        def promises(self):
+            return [eventually(lambda world: world["printer"].is_printed, name=name)]
+
+    found = search(Office())
+    found = evolve(found, is_quick=True, kinds=(*found.kinds, "wipes"))
+    assert describe_ending(found) == (
+        f"Partly checked: wipes are undecided; known limit: {subject} remains after 1 crash with restart. "
+        "--quick skipped mixed faults."
+    )
+
+
 def test_a_long_ending_leaves_its_assumptions_to_the_scope():
     name = "every job that the printer has accepted is printed"
 
@@ -195,7 +216,7 @@ def test_a_long_ending_leaves_its_assumptions_to_the_scope():
         assumes = (assume(name, crashes=0),)
 
         def nodes(self):
-            return {"printer": ForgetfulPrinter(), "door": Door()}
+            return {"printer": Printer(), "door": Door()}
 
         def promises(self):
             return [eventually(lambda world: world["printer"].is_printed, name=name)]
