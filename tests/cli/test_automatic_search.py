@@ -87,7 +87,7 @@ def test_combinations_are_listed_only_with_verbose(everyway, transfer):
 @pytest.mark.slow
 def test_the_heading_leaves_out_parameters_that_are_off(everyway):
     result = everyway("check", "raft", "--max-work", 0.01, "--on", 1, "--entries", 0, "--terms", 1)
-    assert result.stdout.startswith("raft, 3 servers, 1 term, 0 entries, 0 periodic heartbeats;")
+    assert result.stdout.startswith("raft, 3 servers, 1 term, 0 entries, 0 repeated heartbeats;")
 
 
 def test_a_model_with_shared_variables_names_the_option_that_raises_its_parameters(everyway):

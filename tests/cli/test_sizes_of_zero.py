@@ -66,3 +66,10 @@ def test_a_promise_about_steps_is_empty_unless_it_reads_what_the_action_does(eve
 
 def test_a_size_of_zero_that_empties_no_promise_gets_no_remark(everyway):
     assert "empty" not in everyway("check", f"{__file__}:Journal", "--log-entries", 1, "--crashes", 0).stdout
+
+
+def test_the_title_omits_a_size_that_the_variant_ignores(everyway):
+    result = everyway("check", "raft", "--variant", "heartbeat-timer", "--max-states", 1)
+    assert " ".join(result.stdout.split()).partition(";")[0] == (
+        "raft (heartbeat-timer), 3 servers, 2 terms, 0 entries, candidates take turns"
+    )
