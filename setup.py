@@ -98,6 +98,11 @@ class BuildKernel(build_ext):
         """Return the library's path, without the Python version in its name."""
         return os.path.join(*fullname.split(".")) + LIBRARY_SUFFIX
 
+    def build_extensions(self) -> None:
+        """Compile the files in parallel, on all cores."""
+        self.parallel = True
+        super().build_extensions()
+
     def build_extension(self, extension: Extension) -> None:
         """Compile the kernel with the checksum of its source, by which ``kernel.py`` detects a stale library."""
         [source] = map(Path, extension.sources)
