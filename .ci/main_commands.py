@@ -3,6 +3,7 @@
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,7 @@ COMMANDS = [
     # the module and its arguments, the exit code, text in its output, the optional package that it needs
     ("pytest test_transfer.py", 0, "1 passed", None),
     ("everyway check test_transfer.py --duplicates 1", 1, "violated in", None),
+    ("everyway check large_model.py --crashes 0", 0, "148,176 states", None),
     ("everyway --help", 0, "simulate", None),
     ("everyway check --help", 0, "--crashes", None),
     ("everyway doctor", 0, "z3", None),
@@ -59,6 +61,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         example = subprocess.check_output([sys.executable, HERE / "readme.py", "example"])
         Path(folder, "test_transfer.py").write_bytes(example)
+        shutil.copy(HERE.parent / "tests/packaging/large_model.py", folder)
         for command, exit_code, text, package in [*COMMANDS, *other_readme_commands(Path(folder))]:
             if package and not find_spec(package):
                 continue
