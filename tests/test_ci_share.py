@@ -120,6 +120,16 @@ def test_a_change_of_a_part_or_of_its_tests_runs_them_whole(repository, file):
     assert counts(repository.selected("tests/cli")) == [1, 2, 2]
 
 
+def test_a_change_of_the_test_kit_runs_the_oracles(repository):
+    repository.commit({"tests/oracle/test_naive.py": TESTS})
+    costs = FILES[".ci/costs.csv"] + "tests/oracle/test_naive.py::test_costly,0,1000\n"
+    repository.commit({".ci/costs.csv": costs})
+    repository.python(".ci/plan.py", "passed")
+    assert counts(repository.selected("tests/oracle")) == [1, 2, 2]
+    repository.write({"tests/testkit/naive.py": "# changed"})
+    assert counts(repository.selected("tests/oracle")) == [1, 20, 2]
+
+
 def test_a_changed_model_and_the_flagships_are_checked(repository):
     rotating = repository.selected("tests/plain_check")
     assert "test_flagship" in rotating
