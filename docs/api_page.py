@@ -158,7 +158,7 @@ OTHER_MODULES = """\
 
 | module | exports |
 |---|---|
-| `everyway.language` | the modelling names above, and their supporting types |
+| `everyway.language` | the modelling names above, their supporting types, `enumerated`, `shown` |
 | `everyway.invariants`, with `atomic_commit`, `consensus`, `delivery`, `leader_election`, `mutual_exclusion`, \
 `replicated_log`, `consistency` and `quantified` | \
 [invariant modules](../how-to/invariants.md), [consistency checkers](../applications/consistency.md) |
