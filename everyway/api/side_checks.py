@@ -160,11 +160,11 @@ class SideChecks:
         check = self._check
         has_goal = any(prop.kind is PropertyKind.POSSIBLE for prop in check.properties)
         ends_at_violations = self._needs_one_failure or (check.stop_when_decided and not has_goal)
-        return check.limits.has_raised_max_states and not ends_at_violations
+        return check.limits.allows_more_states and not ends_at_violations
 
     def is_one_violation_enough(self) -> bool:
         """Return whether the search seems endless, and need not wait for the violations of further promises."""
-        searches_on = self._check.limits.has_raised_max_states and not self._needs_one_failure
+        searches_on = self._check.limits.allows_more_states and not self._needs_one_failure
         return self.watch.growth is not None and not searches_on
 
     def ends_search(self, violated: Collection[str] = (), *, is_large: bool) -> bool:
@@ -178,11 +178,7 @@ class SideChecks:
         if self._accepts_stall and trial.has_lasting_stall:
             return True
         has_guess = trial.has_failed and trial.is_guess
-        if (
-            has_guess
-            and not self._check.limits.has_raised_max_states
-            and (is_large or trial.has_lasting_stall)
-        ):
+        if has_guess and not self._check.limits.allows_more_states and (is_large or trial.has_lasting_stall):
             return True
         if not is_large or self.wants_whole_space:
             return False
@@ -202,7 +198,7 @@ class SideChecks:
 
     def gives_up(self, work: float) -> bool:
         """Return whether the main search ends undecided after some work, because a stall is likely to be endless."""
-        is_limited = self._trial.possible_end is not None and not self._check.limits.has_raised_max_states
+        is_limited = self._trial.possible_end is not None and not self._check.limits.allows_more_states
         return is_limited and work >= MAX_WORK_WITH_OPEN_STALL
 
     def _goes_on(self) -> bool:

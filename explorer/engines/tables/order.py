@@ -161,21 +161,21 @@ class DepthFirst:
         self.depth = 0
         self._deepest = 0
         """The number of the first state at that depth."""
-        self._stack, self._depths = GrowingArray(np.int64), GrowingArray(np.int32)
+        self._stack, self.depths = GrowingArray(np.int64), GrowingArray(np.int32)
         self.at_limit = GrowingArray(np.int64)
         """The states that were set aside."""
 
     @property
     def passed(self) -> int:
         """The number of states that were expanded or set aside."""
-        return self._depths.count - self._stack.count
+        return self.depths.count - self._stack.count
 
     def add(self, store: Store) -> None:
         """Take note of the store's new states."""
-        first = self._depths.count
+        first = self.depths.count
         parents = store.read("parents", slice(first, store.count))
-        depths = self._depths.read(parents) + 1 if first else np.zeros_like(parents)
-        self._depths.add(depths)
+        depths = self.depths.read(parents) + 1 if first else np.zeros_like(parents)
+        self.depths.add(depths)
         self._push(np.arange(first, store.count), depths < self._max_depth)
         self._note_depths(first, depths)
 
@@ -188,11 +188,6 @@ class DepthFirst:
         """Move the states of ``at_limit`` that a mask over all states selects to the stack."""
         numbers, self.at_limit = self.at_limit.items, GrowingArray(np.int64)
         self._push(numbers, is_open[numbers])
-
-    @property
-    def depths(self) -> Numbers:
-        """A writable view of the length of the known path to each state."""
-        return self._depths.items
 
     def _note_depths(self, first: int, depths: Numbers) -> None:
         """Update the greatest depth, given the depths of the states from number ``first`` on."""
@@ -208,7 +203,7 @@ class DepthFirst:
         they reach new depths, and otherwise grow with the work done. In a graph with long cycles the depth grows
         until the end of the search. Unlike a counter on its way to a deep bug, a cycle only repeats known values.
         """
-        stalled = self._depths.count - self._deepest
+        stalled = self.depths.count - self._deepest
         width = max(DEEP_BLOCK, stalled // STALLED_STATES_PER_WIDTH, self.depth - NARROW_DEPTH)
         values = sum(len(part.values) for part in self._parts)
         is_cycling = self.depth > max(SHALLOW_DEPTH, LEVELS_PER_VALUE * values)
@@ -227,24 +222,24 @@ class DepthFirst:
 
     def is_expanded(self) -> Mask:
         """Return which states were expanded."""
-        found = np.ones(self._depths.count, np.bool_)
+        found = np.ones(self.depths.count, np.bool_)
         found[self._stack.items] = found[self.at_limit.items] = False
         return found
 
     def nearest(self, among: Mask) -> int:
         """Return the selected state with the shortest known path."""
-        return int(np.where(among, self._depths.items, self.depth + 1).argmin())
+        return int(np.where(among, self.depths.items, self.depth + 1).argmin())
 
     def arrays(self) -> dict[str, Array]:
         """Return the arrays to store in a checkpoint."""
-        arrays = {"stack": self._stack.items, "depths": self._depths.items}
+        arrays = {"stack": self._stack.items, "depths": self.depths.items}
         return arrays if self._max_depth == math.inf else {**arrays, "at_limit": self.at_limit.items}
 
     def restore(self, arrays: Mapping[str, Array]) -> None:
         """Restore the order from a checkpoint's arrays."""
-        self._stack.count = self._depths.count = self.at_limit.count = 0
+        self._stack.count = self.depths.count = self.at_limit.count = 0
         self.at_limit.add(arrays.get("at_limit", ()))
         self._stack.add(arrays["stack"])
-        self._depths.add(arrays["depths"])
+        self.depths.add(arrays["depths"])
         self.depth = self._deepest = 0
-        self._note_depths(0, self._depths.items)
+        self._note_depths(0, self.depths.items)
