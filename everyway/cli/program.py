@@ -156,18 +156,7 @@ class Program(TyperGroup):
                     ctx.fail(f"No such command '{args[0]}'. Did you mean '{meant}'?")
             if may_be_target(args[0]):
                 ctx.fail(f"No such command '{args[0]}'. Did you mean 'check {args[0]}'?")
-        name, command, words = super().resolve_command(ctx, args)
-        if command is not None and not ctx.resilient_parsing:
-            _warn_of_repeated_paths(command, words)
-        return name, command, words
-
-
-def _warn_of_repeated_paths(command: Any, words: list[str]) -> None:
-    """Warn if an option that takes one file or folder is repeated, because the parser keeps only the last."""
-    flags = [word.partition("=")[0] for word in words]
-    for option in command.params:
-        if option.type.name == "path" and not option.multiple and sum(map(flags.count, option.opts)) > 1:
-            typer.echo(f"warning: {option.opts[0]} takes one path, so only the last one is used.", err=True)
+        return super().resolve_command(ctx, args)
 
 
 app = typer.Typer(

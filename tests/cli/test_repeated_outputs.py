@@ -1,4 +1,4 @@
-"""A repeated option that names an output saves every file, or says that it does not."""
+"""A repeated option that names an output saves every file."""
 
 import pytest
 
@@ -60,8 +60,3 @@ def test_every_path_is_validated_before_the_search(everyway, tmp_path):
     same = ["--diagram", "a.svg", "--diagram", "b.svg", "--graph", tmp_path / "a.svg"]
     assert "cannot both be saved as a.svg" in everyway.complaint(*words, *same)
     assert saved(tmp_path) == []
-
-
-def test_an_option_that_takes_one_path_says_so(everyway):
-    done = everyway("check", "2pc", "--crashes", 0, "--checkpoint", "first", "--checkpoint=second")
-    assert done.stderr == "warning: --checkpoint takes one path, so only the last one is used.\n"
