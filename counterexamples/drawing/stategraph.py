@@ -33,6 +33,7 @@ _NARROW_SHARE, _MIN_NARROW_POINTS = 0.52, 70
 """The share of these widths to which a narrow graph wraps its texts, and the minimum of the result."""
 _PAGE_PIXELS = 900
 """A document scales a wider picture down, and its text with it."""
+_SLIDE_WIDTH_PIXELS, _SLIDE_HEIGHT_PIXELS = 1920, 1080
 _MAX_LINES = 6
 """The maximum number of lines into which one text is wrapped."""
 _POINTS_PER_INCH, _PIXELS_PER_POINT = 72, 4 / 3
@@ -204,6 +205,9 @@ def save_graph(
         upright = _graph_svg(graph, theme)
         if _PAGE_PIXELS < size_of(upright)[0] <= 2 * _PAGE_PIXELS:  # a wider one needs zooming in any case
             narrow = _graph_svg(evolve(graph, is_narrow=True), theme)
+            if theme != "auto" and size_of(narrow)[1] > _SLIDE_HEIGHT_PIXELS:  # "auto" is for web pages
+                turned = _graph_svg(evolve(graph, is_narrow=True, is_sideways=True), theme)
+                narrow = turned if size_of(turned)[0] <= _SLIDE_WIDTH_PIXELS else narrow
             if max(size_of(narrow)) <= max_pixels:
                 return narrow
         if max(size_of(upright)) <= max_pixels:

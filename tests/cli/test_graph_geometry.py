@@ -153,3 +153,10 @@ def test_loops_and_shared_successors(size):
 def test_worlds_that_differ_only_in_their_messages_look_different():
     graph = whole_space(Check(System(TwoPhaseCommit())), None)
     assert len({state.lines for state in graph.states}) == len(graph.states) == 72
+
+
+@pytest.mark.slow
+def test_the_graph_of_the_readme_fits_on_a_slide(everyway, tmp_path):
+    everyway("check", "2pc", "--participants", 1, "--crashes", "1:C", "--graph", tmp_path / "states.svg")
+    width, height = size_of((tmp_path / "states.svg").read_text(encoding="utf-8"))
+    assert (width <= 1920, height <= 1080) == (True, True)
