@@ -605,9 +605,8 @@ class LoadShedding(Protocol):
     extra: int = parameter(2, help="number of non-core jobs", at_least=0)
 
     def nodes(self) -> dict[NodeId, Node]:
-        jobs = [f"core {k}" for k in range(1, self.core + 1)] + [
-            f"extra {k}" for k in range(1, self.extra + 1)
-        ]
+        jobs = [f"core job {k}" for k in range(1, self.core + 1)]
+        jobs += [f"extra job {k}" for k in range(1, self.extra + 1)]
         workers: dict[NodeId, Node] = {name: Worker("G") for name in self.names}
         return {"G": self.gateway_class(frozenset(self.names), frozenset(jobs)), **workers}
 

@@ -389,3 +389,8 @@ class Server(Node):
         if len(self.votes) > 1:  # every candidate has its own vote
             label += f", {len(self.votes)} of {len(self.members)} votes"
         return label
+
+    @property
+    def _label_legend(self) -> str:
+        legend = "Key: [1|2] is a log with a committed entry of term 1 and an uncommitted entry of term 2."
+        return legend if self.log else ""

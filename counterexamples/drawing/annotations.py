@@ -9,7 +9,6 @@ from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import RootCause, Trace
 from everyway.counterexamples.wording.modelled_network import split_notes
 from everyway.counterexamples.wording.sentences import capitalized
-from everyway.support.naming import enumerated
 
 if TYPE_CHECKING:
     from .frame import Frame
@@ -72,7 +71,7 @@ def frame_of(trace: Trace) -> Frame:
         )
     headline, promise, ending, notes = trace.title, trace.description, describe_ending(trace), trace.notes
     if trace.is_violation and trace.lead:  # the sentence only lists values, which belong below the last step
-        headline = trace.lead
+        headline = trace.with_faults(trace.lead)
         if trace.loop is None:
             notes = (trace.sentence, *notes)
         else:
@@ -93,7 +92,7 @@ def frame_of(trace: Trace) -> Frame:
             ending = "Undecided: what follows the timeout was not checked."
         if trace.round is not None:
             ending = f"{describe_ending(trace)} {ending}"
-        return Frame(trace.headline, trace.expectation, ending, notes, scope, mark="?")
+        return Frame(trace.with_faults(trace.headline), trace.expectation, ending, notes, scope, mark="?")
     if trace.is_unconfirmed:
         notes += ("The promise is undecided: this violation may depend on the bound on copies of a message.",)
         return Frame(f"Unconfirmed run: {headline}", promise, ending, notes, scope, mark="?")
@@ -123,13 +122,7 @@ def describe_ending(trace: Trace) -> str:
         steps = format_steps(whole.repeated[0], whole.repeated[-1]).capitalize()
         return f"{steps} forever." + (" No other order of steps reaches the goal." if is_trap else "")
     if whole.loop is not None:
-        if is_trap:
-            return "Nothing more happens: the wait never ends."
-        end = trace.states[-1]
-        faults = [f"{node} down" for node in trace.initial if not end.is_up(node)]
-        if trace.lifelines and end.is_partitioned:
-            faults.append("the network split")
-        return "The run can stay here forever" + (f", with {enumerated(faults)}." if faults else ".")
+        return "Nothing more happens: the wait never ends." if is_trap else "The run can stay here forever."
     if trace.starves_timer:
         return "The run goes on, and the timeout keeps waiting."
     if is_trap and trace.stall:

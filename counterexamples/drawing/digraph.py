@@ -24,7 +24,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
 
     layout, colours = lay_out(trace, is_folded=False), THEMES[theme]
     graph = graphviz.Digraph(name="counterexample", engine="neato")
-    graph.attr(label=escaped(trace.sentence), labelloc="t", splines="line")
+    graph.attr(label=escaped(trace.with_faults(trace.sentence)), labelloc="t", splines="line")
     graph.attr(bgcolor=colours.background, fontcolor=colours.ink, fontname="Helvetica")
     graph.attr("node", shape="box", style="rounded,filled", fontname="Helvetica", fontsize="11")
     graph.attr("edge", fontname="Helvetica", fontsize="10", color=colours.arrow, fontcolor=colours.ink)

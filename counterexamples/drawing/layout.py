@@ -60,7 +60,7 @@ MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 204.0, 290.0
 MAX_WRITES_WIDTH = 354.0
 WRITES_HEADING, EDITS_HEADING = "shared variables", "what changed"
 MIN_COLUMN_GAP = 104.0
-STOPPED_HEIGHT = 26.0
+STOPPED_HEIGHT = 29.0
 """The height of the line for messages that never arrive."""
 DIVIDER_HEIGHT = 28.0
 """The height of the line between a run and its continuation."""
@@ -70,7 +70,7 @@ _MAX_ROW_LINES = 6
 """The maximum number of lines that describe a step."""
 _MAX_START_VALUES = 16
 """The maximum number of initial values that are listed; the rest are counted."""
-_MAX_UNDELIVERED = 6
+_MAX_UNDELIVERED = 3
 """The maximum number of undelivered messages that are listed; the rest are counted."""
 
 
@@ -330,7 +330,7 @@ def lay_out_picture(trace: Trace) -> Layout:
             for source, step in zip(layout.sources, whole.steps, strict=True)
         ),
         notes={number: wrapped(note, LABEL_SIZE, note_width) for number, note in notes.items()},
-        continued_after=len(trace.steps) if len(whole.steps) > len(trace.steps) else None,
+        continued_after=len(trace.steps) if len(whole.steps) > len(trace.steps) > 0 else None,
     )
 
 
@@ -400,7 +400,7 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
         if route.is_lost:
             words += f" {route.message.fate.value}"
         elif route.message.copy_of is not None:
-            words += " (again)"
+            words += " (duplicate)"
         yield route._replace(label=words, shared_prefix=shared_prefix)
 
 
@@ -441,7 +441,7 @@ def _marks(trace: Trace) -> list[Mark]:
             _mark(
                 step.number,
                 step.node,
-                "crashed" if step.crashed else step.label,
+                crash_label(step, trace) if step.crashed else step.label,
                 trace,
                 title,
                 is_crash=step.crashed,
@@ -451,6 +451,11 @@ def _marks(trace: Trace) -> list[Mark]:
         )
         word[step.node] = step.label or word[step.node]
     return marks
+
+
+def crash_label(step: TraceStep, trace: Trace) -> str:
+    """Return the text of a crash on its lifeline, with the state that the node reached in the same step."""
+    return f"{calm(step.label, trace.initial)}, crashed" if step.label and step.mark is None else "crashed"
 
 
 def _unchanged_values(trace: Trace) -> dict[str, str]:

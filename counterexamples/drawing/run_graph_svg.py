@@ -168,7 +168,7 @@ class _Painter:
         """Paint the steps between two states."""
         theme, top = self.theme, self.y
         self.y += 4
-        if steps[0].number == len(self.trace.steps) + 1:
+        if self.trace.steps and steps[0].number == len(self.trace.steps) + 1:
             self._write(CONTINUATION_HEADING, theme.ink, bold=True)
         if len(steps) > self.max_listed:
             kept = self.max_listed // 3

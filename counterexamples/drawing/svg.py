@@ -134,8 +134,7 @@ class _Painter:
             return
         y = layout.bottom(layout.continued_after) - DIVIDER_HEIGHT + 4
         is_marked_later = any(number > layout.continued_after for number in layout.notes)
-        # Neither the whole picture nor its point should be pale.
-        if layout.continued_after and not (is_marked_later or self.trace.round):
+        if not (is_marked_later or self.trace.round):  # the point of the picture should not be pale
             canvas.fade(y, layout.end)
         canvas.line(PAD, y, layout.width - PAD, y, theme.soft, 1, ' stroke-dasharray="2 4"')
         canvas.text(PAD, y + 17, CONTINUATION_HEADING, STORY_SIZE, theme.soft, "start", italic=True)
@@ -387,7 +386,7 @@ class _Painter:
                 pen = _Pen(self.theme.fault, self.theme.fault)
                 stop = layout.columns[group.receivers[0]] - side * 3
             pen.draw(self.canvas, self._arrow_path(group.sender, group.sent, x, stop, y), stop, y, side)
-            self.overlay.text(x + side * half_width, y - 9, label, LABEL_SIZE, pen.ink)
+            self.overlay.text(x + side * half_width, y - 12, label, LABEL_SIZE, pen.ink)
 
     def _stop(self, route: Route) -> tuple[float, int]:
         """Return the x coordinate at which an arrow ends, and its direction: 1 is rightwards, -1 leftwards."""
@@ -429,7 +428,7 @@ class _Painter:
         anchor: Anchor = "end" if side < 0 else "start"
         plate = self._background(route)
         self.overlay.text(
-            near, y - (10 if pen.has_cross else 6), words, LABEL_SIZE, pen.ink, anchor, plate=plate
+            near, y - (12 if pen.has_cross else 6), words, LABEL_SIZE, pen.ink, anchor, plate=plate
         )
         # A track that passes behind a later chip or ring of its sender would seem to start there.
         is_covered = any(

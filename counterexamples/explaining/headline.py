@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Any
 
@@ -10,6 +11,7 @@ from everyway.counterexamples.runs.recording import Recording
 from everyway.counterexamples.trace import Cause, Round, Trace
 from everyway.counterexamples.values.parts import variables_of
 from everyway.counterexamples.wording.labels import library_original
+from everyway.counterexamples.wording.modelled_network import network_node, without_network_node
 from everyway.counterexamples.wording.sentences import calm, capitalized, describe_write
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind, claim_of
 from everyway.language.action import Action, Kind
@@ -22,6 +24,9 @@ from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.language.world import World
 from everyway.support.naming import counted, enumerated, truncate
+
+_MAX_NAMED_FAULTS = 2
+_NAMED_OUTAGE = re.compile(r"\b(?:(?:is|are) (?:down|split|cut)|the (?:crash|partition))\b")
 
 
 def headline(prop: Property, is_violation: bool) -> str:
@@ -39,6 +44,20 @@ def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], compa
         return ""
     is_source = not re.fullmatch(r"[\w '’,:-]+", prop.name)  # a lambda without a name
     return "The promise is violated" if is_source else f"“{capitalized(claim_of(prop))}” is violated"
+
+
+def describe_needed_faults(trace: Trace) -> str:
+    """Return ``Trace.needed_faults``. Faults are only counted if they are many, or if a loop has prevented a test."""
+    faults = [step for step in trace.steps if step.is_fault]
+    if is_named := _NAMED_OUTAGE.search(trace.sentence):
+        faults = [step for step in faults if not (step.crashed or step.kind.effects.changes_links)]
+    tested = {cause.step: cause.text.removesuffix(cause.effect) for cause in trace.root_causes}
+    texts = [tested[step.number] for step in faults if step.number in tested]
+    if trace.lifelines and (len(texts) > _MAX_NAMED_FAULTS or (trace.is_stuck and len(texts) < len(faults))):
+        counts = Counter(kind for step in faults for kind in FAULTS.values() if kind.is_spent_by(step.action))
+        texts = [counted(count, kind.singular, kind.plural) for kind, count in counts.items()]
+    is_split = network_node(trace) and any(step.sides for step in without_network_node(trace).steps)
+    return enumerated(["a partition", *texts] if is_split and not is_named else texts)
 
 
 def subject(system: TransitionSystem) -> str:

@@ -121,7 +121,7 @@ function choose(number) {
   tab = number
   taken = [...promise().taken]
   drawFrame()
-  go(taken.length, false, true)
+  go(taken.length, false, isNarrow())
 }
 
 function changeTheme() {
@@ -141,20 +141,22 @@ function show(isQuiet) {
   const { visited, steps } = currentRun()
   const isLost = isOffTrace() && promise().taken.length > 0
   $('walk').replaceChildren(...(isLost ? [el('span', {}, commonSteps() ? `You left the run after step ${commonSteps()}.` : 'You are choosing the steps.'), el('button', { class: 'more', onclick: () => back() }, commonSteps() ? 'Back to it' : 'Show the run that was found')] : []))
+  drawHead(visited)
+  document.documentElement.style.setProperty('--above', `${$('run').offsetTop}px`)
   const columns = placeColumns(visited, steps)
   drawStory(visited, steps)
   drawPicture(visited, steps, { ...columns, ...measureRows() })
   drawDetail(visited, steps)
   drawDock()
-  drawHead(visited)
   markRoles(visited[position], steps[position - 1])
   $('why').hidden = isLost || !$('why').children.length  // it explains the run that was found
   const path = isOffTrace() ? `~${taken.join('.')}` : ''
   // Inside a notebook's iframe the page has no URL.
   if (location.protocol !== 'about:') history.replaceState(null, '', `${location.search}#${encodeURIComponent(promise().name)}/${position}${path}`)
   if (isQuiet) return
-  const row = document.querySelector('.row.now')?.getBoundingClientRect(), low = innerHeight - (isNarrow() ? 230 : 20)
-  if (row && (row.top < 70 || row.bottom > low)) scrollBy({ top: row.top < 70 ? row.top - 130 : row.bottom - low + 60 })
+  const row = document.querySelector('.row.now')?.getBoundingClientRect(), view = $('run').getBoundingClientRect()
+  const [scroller, high, low] = isNarrow() ? [window, 70, innerHeight - 230] : [$('run'), view.top + 70, view.bottom - 20]
+  if (row && (row.top < high || row.bottom > low)) scroller.scrollBy({ top: row.top < high ? row.top - high - 60 : row.bottom - low + 60 })
 }
 
 const KEYS = {
@@ -183,4 +185,4 @@ position = moment === undefined ? taken.length : Math.min(Number(moment), taken.
 if (location.hash === '#picture') document.documentElement.classList.add('as-picture')
 drawFrame()
 drawRoles()
-show(true)
+show(isNarrow())

@@ -34,7 +34,7 @@ function drawStory(visited, steps) {
     const hasStopped = stoppedAfter(step.number).length > 0
     const classes = ['row', isNow && 'now', step.number > position && 'later', step.source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' '), style: hasStopped && `padding-bottom:${STOPPED_HEIGHT * stoppedAfter(step.number).length}px` },
-      at === taken.length && el('p', { class: 'divider' }, data.continuationHeading),
+      at > 0 && at === taken.length && el('p', { class: 'divider' }, data.continuationHeading),
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => select(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),
         el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),

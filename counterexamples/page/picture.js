@@ -204,7 +204,9 @@ function marksOf(steps, grid, reach) {
     }
     const around = grid.narrow ? 12 : 20
     const room = Math.min(grid.column * (grid.narrow ? 1.35 : 1.25), grid.width - grid.right - grid.text - 8)
-    const label = shorten(step.crashed ? '✕ crashed' : now.word || 'restarted', Math.max(room, 68) - around, grid.size, 650)
+    const crash = ((!isOffTrace() || step.number <= commonSteps()) && promise().crashLabels?.[step.number]) || 'crashed'
+    const isTight = widthOf(`✕ ${crash}`, grid.size, 650) + around > room
+    const label = shorten(step.crashed ? `✕ ${isTight ? crash.replace(/, crashed$/, '') : crash}` : now.word || 'restarted', Math.max(room, 68) - around, grid.size, 650)
     const width = widthOf(label, grid.size, 650) + around
     const x = within(grid, grid.x(node), width + 8)
     const box = (more, attributes) => el('rect', { x: x - width / 2 - more, y: y - 12 - more, width: width + 2 * more, height: 24 + 2 * more, rx: 7 + more, ...attributes })

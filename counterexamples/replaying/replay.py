@@ -26,6 +26,7 @@ from everyway.counterexamples.conditions.calls import HandlerCall
 from everyway.counterexamples.explaining.headline import (
     describe_loop,
     describe_miss,
+    describe_needed_faults,
     describe_unmet_goal,
     describe_variant,
     headline,
@@ -159,7 +160,9 @@ def annotated(
             trace = evolve(trace, missing_step=missing_step)
             if edit is not None:
                 setbacks = [edit]
-        trace = evolve(trace, setbacks=tuple(setbacks))
+        nodes = (node for state in continued(trace).states if isinstance(state, World) for node in state)
+        legends = filter(None, dict.fromkeys(getattr(node, "_label_legend", "") for node in nodes))
+        trace = evolve(trace, setbacks=tuple(setbacks), evidence=(*trace.evidence, *legends))
         marked = tuple(number for number in trace.all_marked if number <= len(trace.steps))
         trace = evolve(trace, marked=marked, unrelated=trace.unrelated.difference(marked))
         return with_conditions(system, evolve(trace, steps=with_edits(trace)), elsewhere)
@@ -289,6 +292,7 @@ def _trace_of(
         if divergence:
             marked.add(divergence.step)
         trace = evolve(trace, root_causes=found, divergence=divergence, marked=tuple(sorted(marked)))
+        trace = evolve(trace, needed_faults=describe_needed_faults(trace))
         is_short = (trace.is_stuck or is_narrated) and len(states) <= MAX_UNFOLDED_STEPS
         if trace.lifelines and not (is_short or shadow or timing):
             trace = evolve(trace, unrelated=unrelated_steps(trace, evidence.read, is_stuck=trace.is_stuck))

@@ -42,7 +42,7 @@ def is_built_in(code: Any) -> bool:
 def message_label(message: Any) -> str:
     """Return a message's name and fields, e.g. "ack-epoch epoch=2 log=()", unless its class has its own label."""
     if not inherits_str(message, Message):
-        return abridge(str(message))
+        return abridge(str(getattr(message, "_label", message) if is_built_in(type(message)) else message))
     words = [hyphenated(type(message).__name__)]
     for declared in attrs.fields(type(message)):
         name, value = declared.name, getattr(message, declared.name)

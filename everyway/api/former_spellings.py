@@ -1,4 +1,4 @@
-"""How releases up to 0.7 spelled the steps of library models that have been reworded since.
+"""How earlier releases spelled the steps of library models that have been reworded since.
 
 Stored schedules contain that text. When you reword a step or a message in ``models/``, add its former text here.
 """
@@ -23,6 +23,7 @@ _FORMER_TEXTS = {
     "everyway.models.paxos": {r"(promise \d+), accepted": r"\1, has", r": count it": ": learn"},
     "everyway.models.acid": {r": grant a read lock": ": lock and read", r": record it": ": note"},
     "everyway.models.cap_register": {r": reply": ": tell"},
+    "everyway.models.cluster": {r"\b(core|extra) job (\d)": r"\1 \2"},
     "everyway.models.leader_workers": {r": execute it": ": carry out"},
     "everyway.models.duel": {
         r"\bprepare (from|to)\b": r"ask \1",

@@ -64,9 +64,8 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
     # An assumption is never cut. The reasons and the further checks make room for it.
     if _count_lines(sections) > MAX_LINES:
         absent = enumerated([plural(kind) for kind in frontier.impossible])
-        sections["faults"] = (
-            [f"{absent} have no column, as none occurred; -v says why"] if impossible_faults(frontier) else []
-        )
+        line = f"{absent} could not occur, so were not tested; -v says why"
+        sections["faults"] = [line] if impossible_faults(frontier) else []
     if _count_lines(sections) < MAX_LINES and not frontier.scope.undecided:
         is_late = frontier.ended_by is Ending.MAX_SECONDS and not frontier.skipped_faults
         sections["not tried"] += [_TIME_WAS_UP] if is_late else []

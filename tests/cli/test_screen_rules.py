@@ -169,7 +169,7 @@ def test_the_reason_why_faults_are_absent_is_cut_before_an_assumption(everyway, 
     assert "can_crash = False" in section(report(everyway, "Reliable"), "faults")
     monkeypatch.setattr("everyway.reports.frontier_scope.MAX_LINES", 1)
     text = report(everyway, "Reliable")
-    assert section(text, "faults") == "crashes and restarts have no column, as none occurred; -v says why"
+    assert section(text, "faults") == "crashes and restarts could not occur, so were not tested; -v says why"
     assert section(text, "assumes") == "timeouts outlast message delays"
 
 

@@ -170,5 +170,5 @@ def test_a_terminated_walk_can_violate_a_liveness_property(everyway):
     result = everyway("simulate", "ring-election", "-p", "all-know-at-last", "--losses", "1", "--walks", "50")
     assert result.exit_code == 1
     assert "all know at last: violated in 6 steps" in result.stdout
-    assert "P1 never learns who leads." in result.stdout
+    assert "P1 never learns who leads, after the loss of" in " ".join(result.stdout.split())
     assert "premise" not in result.stdout

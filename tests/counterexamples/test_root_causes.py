@@ -30,7 +30,7 @@ def test_a_duplicate_is_a_cause_and_an_increment_is_no_lost_update():
     assert [line.partition(": ")[2] for line in causes(trace)] == [
         "the duplicate of credit cents=5 from teller to ledger",
     ]
-    assert "book_credit (again; :" in to_text(trace, 120)
+    assert "book_credit (duplicate; :" in to_text(trace, 120)
 
 
 def test_ignored_deliveries_are_folded():

@@ -70,7 +70,7 @@ def arrived(state):
             "aH ab bG Gc",
             eventually_always,
             "never becomes true again",
-            {1: "After this step, the goal can hold only temporarily."},
+            {1: "After this step, the goal can still become true, but cannot stay true."},
         ),
         ("aH ab bG Gb Gc", always_eventually, "never becomes true again", {3: UNREACHABLE}),
     ],
@@ -275,9 +275,9 @@ def test_a_flag_of_a_helper_is_no_guard():
 def test_a_stall_shows_one_round_with_its_counter_and_the_users_bound():
     trace = stall(Dispatch(), leader_finishes, losses=1, bound={"leader.attempt": 3})
     assert (trace.round, trace.all_marked) == (Round(5, 7, "leader.attempt rises"), [3, 6])
-    assert (
-        trace.title
-        == "“Leader finishes” does not become true: steps 5 to 7 repeat while leader.attempt rises."
+    assert trace.title == (
+        "“Leader finishes” does not become true: steps 5 to 7 repeat while leader.attempt rises, "
+        "after the loss of done from worker to leader."
     )
     assert "leader.attempt ≤ 3" in frame_of(trace).scope
     assert "loop while leader.attempt rises" in to_mermaid(trace)

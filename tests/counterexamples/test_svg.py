@@ -54,7 +54,7 @@ def test_the_svg_is_deterministic() -> None:
 def test_losses_copies_and_undelivered_messages_are_shown() -> None:
     assert words(to_svg(three_phase_commit())).count("ack lost") == 1
     told = " ".join(words(to_svg(election())))
-    assert "request-vote t1 (again)" in told
+    assert "request-vote t1 (duplicate)" in told
     assert "crashed" in told
     assert "heartbeat t1 to C is cut off" in told
 

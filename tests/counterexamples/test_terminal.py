@@ -70,13 +70,13 @@ x C committed although P1 and P2 aborted.
   2  |:`-->o    |  P1 receives can-commit? from C   [Ready]
   3  |`-------->o  P2 receives can-commit? from C   [Ready]
   4  o<---'|   :|  C receives yes from P1
-  5  x<--------'|  C receives yes from P2
+  5  x<--------'|  C receives yes from P2   [Precommit]
   6  .`--->o    |  P1 receives pre-commit from C   [Precommit]
   7  .x~~~'|    |  ack arrives at a node that is down
   8  .     |    o  P2 suspects C   [Aborted]
   9  .     |  : |  abort is copied
  10  .     o<-':|  P1 receives abort from P2   [Aborted]
- 11  .     o<--'|  P1 receives abort from P2 (again)
+ 11  .     o<--'|  P1 receives abort from P2 (duplicate)
  12  o     |    |  C restarts
  13  o     |    |  C's timer fires   [Committed]
 """

@@ -101,7 +101,7 @@ ELECTION = """\
      A     B    C
   1  ●     ┃    ┃  A's timer fires   [Candidate t1]
   2  ┃│╰──▶●    ┃  B receives request-vote t1 from A   [voted A t1]
-  3  ┃╰───▶●    ┃  B receives request-vote t1 from A (again)
+  3  ┃╰───▶●    ┃  B receives request-vote t1 from A (duplicate)
   4  ●◀───╯┃    ┃  A receives vote t1 from B   [Leader t1]
   5  ┃  ║  ┃    ┃  the network parts
      ┃╰✗║  ┃    ┃  heartbeat t1 to C is cut off

@@ -4,7 +4,19 @@ import pytest
 from attrs import frozen
 from testkit.causes import counterexample, waiting
 
-from everyway import LATER, Message, Node, Protocol, always, choice, eventually, on, recoverable, timeout
+from everyway import (
+    LATER,
+    Message,
+    Node,
+    Process,
+    Protocol,
+    always,
+    choice,
+    eventually,
+    on,
+    recoverable,
+    timeout,
+)
 from everyway.counterexamples.explaining.explanation import describe_cause
 from everyway.counterexamples.terminal import to_text
 from everyway.models.catalogue import model
@@ -134,3 +146,40 @@ def test_a_trap_names_the_request_that_waits_for_ever():
 def test_an_ignored_message_has_the_line_of_its_guard():
     line = Limiter.read.__code__.co_firstlineno + 2
     assert f":{line} self.count < self.limit is false: 0 < 0" in to_text(counterexample(SlowStart()), 120)
+
+
+@frozen
+class Poller(Process):
+    attempts: int = 0
+
+    @choice
+    def ask(self):
+        if not self.attempts:
+            return self.become(attempts=1).call("limiter", Read())
+
+    @timeout(awaiting="calls")
+    def ask_again(self):
+        if self.attempts < 3:
+            return self.become(attempts=self.attempts + 1).call("limiter", Read())
+
+    @on(Free)
+    def enter(self):
+        return self.stay()
+
+
+@frozen
+class Gate(Process):
+    @on(Read)
+    def read(self):
+        return self.answer(Free())
+
+
+def test_an_abandoned_request_that_equals_an_earlier_one_is_not_called_lost():
+    class Polling(Protocol):
+        def nodes(self):
+            return {"poller": Poller(), "limiter": Gate()}
+
+    promise = always(lambda world: world["poller"].attempts < 3, name="patient")
+    text = " ".join(to_text(counterexample(Polling(), promise, partitions=1), 200).split())
+    assert "(read to limiter is merged with an identical request; :" in text
+    assert "lost" not in text
