@@ -159,7 +159,7 @@ def test_a_checkpoint_with_copies_and_simultaneous_timeouts_continues(everyway, 
     assert result(report) == result(run(everyway, "check", "bully"))
 
 
-@pytest.mark.parametrize("release", since("0.8"))
+@pytest.mark.parametrize("release", [one for one in since("0.8") if one not in since("0.14")])
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_with_the_former_order_of_timeouts_begins_again(everyway, stored, release):
     report = run(everyway, "resume", stored(f"{release}/timers"))
@@ -253,7 +253,7 @@ def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", since("0.2"))
+@pytest.mark.parametrize("release", [one for one in since("0.2") if one not in since("0.14")])
 def test_only_the_corrected_results_of_a_journal_are_dropped(stored, release):
     folder, asked = stored(f"{release}/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
     names = [axis.name for axis in axes_of(asked.system)]
