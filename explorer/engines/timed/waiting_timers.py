@@ -44,11 +44,10 @@ def waiting_timers(
             continue
         edges.append((numbers[before], numbers[after]))
         (staying if is_within[after] else leaving)[_likeness(action)].add(before)
-        continuing = {timer for timer, is_reset in clocks.timers(before, action, after) if not is_reset}
-        for node, handler in clocks.running(before):
-            running[Timer(node, handler, None)].add(before)
-            if (node, handler) not in continuing:
-                ends[Timer(node, handler, None)].add(before)
+        for timer in clocks.running(before):
+            running[timer].add(before)
+            if not clocks.timers.continues(timer, before, action, after):
+                ends[timer].add(before)
     sources, targets = np.array(edges, np.int64).reshape(-1, 2).T
     future = Reachability(len(worlds), sources, targets).closure
     reaching = Reachability(len(worlds), targets, sources).closure

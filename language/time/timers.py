@@ -1,0 +1,83 @@
+"""The timers of a timed system: which ones run in a world, and which ones a step restarts.
+
+A timer runs while its node is up and its handler returns a step. It restarts when it fires, when its node restarts, and
+by the first of these rules that applies to it:
+
+1. with ``since``, when that value changes;
+2. for a call, when its node calls that callee again;
+3. with ``awaiting``, on a sign of life as for a late timeout, and when it begins to await another node;
+4. with every step of its node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from everyway.language.action import Action, Kind
+from everyway.language.faults import Timeouts
+from everyway.language.message import Call
+from everyway.language.semantics.timeouts.due_timeouts import timer_of
+from everyway.language.semantics.timeouts.livelocks import BottomComponent
+from everyway.language.semantics.timeouts.retry_cycles import HeldTimeout
+from everyway.language.semantics.timeouts.timeout_steps import running_timeouts
+from everyway.language.system import System
+from everyway.language.world import Timer, World
+from everyway.support.naming import order_key
+
+from .timing import Bounds
+
+
+class Timers:
+    """The timers of a system, with or without bounds on their durations."""
+
+    def __init__(self, system: System, bounds: Bounds) -> None:
+        self._system = system
+        self._bounds = bounds
+        self._running: dict[World, Mapping[Timer, HeldTimeout]] = {}
+
+    def running(self, world: World) -> Mapping[Timer, HeldTimeout]:
+        """Return the running timers in a fixed order, each with the nodes and cells that it awaits. It is cached."""
+        found = self._running.get(world)
+        if found is None:
+            found = self._running[world] = self._find_running(world)
+        return found
+
+    def _find_running(self, world: World) -> dict[Timer, HeldTimeout]:
+        if self._system.timeouts is Timeouts.NEVER:
+            return {}
+        waits: dict[Timer, HeldTimeout] = {}
+        for wait in map(HeldTimeout.of, running_timeouts(self._system, world)):
+            earlier = waits.get(wait.timer, wait)  # another outcome of the handler may read other cells
+            waits[wait.timer] = wait._replace(touched=wait.touched | earlier.touched)
+        return {timer: waits[timer] for timer in sorted(waits, key=_timer_order)}
+
+    def continues(self, timer: Timer, before: World, action: Action, after: World) -> bool:
+        """Return whether a timer runs before and after a step, and keeps its age."""
+        runs = timer in self.running(before) and timer in self.running(after)
+        return runs and not self._is_restarted(timer, before, action, after)
+
+    def _is_restarted(self, timer: Timer, before: World, action: Action, after: World) -> bool:
+        is_own = action.node == timer.node
+        if is_own and action.kind.effects.starts_node:  # a wipe stops and starts the node in one step
+            return True
+        if not action.handler or not (is_own or action.writes):
+            return False
+        if action.kind is Kind.TIMEOUT and timer_of(action) == timer:
+            return True
+        handler = self._bounds.handler(timer.node, timer.handler)
+        if handler.trigger.since is not None:
+            return handler.since(before[timer.node]) != handler.since(after[timer.node])
+        if handler.ends_calls:
+            return is_own and any(
+                sent.call is Call.REQUEST and sent.to == timer.callee for sent in action.sent
+            )
+        if handler.trigger.awaiting is None:
+            return is_own
+        wait = self.running(before)[timer]
+        awaits_another = not self.running(after)[timer].awaited <= wait.awaited
+        return awaits_another or wait.is_reset_in(BottomComponent.of([before], [action]))
+
+
+def _timer_order(timer: Timer) -> tuple[Any, ...]:
+    return order_key((timer.node, timer.handler, timer.callee or ""))
