@@ -9,7 +9,7 @@ from typing import Any
 
 from everyway.explorer.control.statistics import describe_limit
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.engine import Explored, Recalled, TimerRun
+from everyway.explorer.engine import Explored, Recalled, TimedSteps, TimerRun
 from everyway.explorer.growth.parts import Growth
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.machinery.property import Property
@@ -91,6 +91,10 @@ class CombinedSearch(Explored):
                 is_covered = [so_far and is_own for so_far, is_own in zip(is_covered, own, strict=True)]
                 truths |= own_truths
         return is_covered, truths
+
+    @property
+    def timed_steps(self) -> TimedSteps | None:
+        return self._main.timed_steps
 
     def run_while_waiting(self, timer: Timer) -> TimerRun | None:
         return next(

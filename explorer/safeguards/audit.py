@@ -169,7 +169,7 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None
             findings += tuple(awaited_choices(sample, [verdict.property for verdict in verdicts]))
         findings += tuple(dict.fromkeys(orders_in_sample(sample, verdicts, claims)))
         if search is not None:
-            findings += tuple(reset_timers(sample, _unsuspected_handlers(verdicts, search)))
+            findings += tuple(reset_timers(sample, search, _unsuspected_handlers(verdicts, search)))
     refuted = {prop: found for prop in claims if (found := sample.refutation(prop)) is not None}
     difference = ""
     if refuted:

@@ -84,8 +84,8 @@ class _Continuation(TimedSearch):
             limits=limits,
             stop_when_decided=True,
             max_transitions=max_transitions,
+            graph=search.graph,
         )
-        self.clocks, self.bounds, self.graph = search.clocks, search.bounds, search.graph
         self.passed = {place: list(zones) for place, zones in safe.items()}
         self._begins, self._doomed = begins, doomed
 

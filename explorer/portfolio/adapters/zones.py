@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from everyway.explorer.check import Check
-from everyway.explorer.control import prices
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.machinery.property import Property
 
@@ -14,15 +13,15 @@ if TYPE_CHECKING:
 
 
 class ZoneEngine(SearchEngine["TimedSearch"]):
-    """Searches zones breadth-first. With ``reduce``, it skips a zone that an earlier one simulates."""
+    """Searches zones, or their convex hulls. With ``reduce``, it skips a zone that an earlier one simulates."""
 
     name = "the zone search"
 
     def search(self, check: Check, allowance: Allowance) -> TimedSearch:
         """Search a check that has time bounds."""
-        from everyway.explorer.engines.timed.search import TimedSearch
+        from everyway.explorer.engines.timed.series import SearchSeries
 
-        return _run(TimedSearch, check, allowance, simulates=check.reduce)
+        return SearchSeries(check, allowance, simulates=check.reduce).decide()
 
 
 class CoveringEngine(SearchEngine["TimedSearch"]):
@@ -48,24 +47,9 @@ class CoveringEngine(SearchEngine["TimedSearch"]):
     def search(self, check: Check, allowance: Allowance) -> TimedSearch:
         """Search a check that has time bounds."""
         from everyway.explorer.engines.timed.covering import CoveringSearch
+        from everyway.explorer.engines.timed.series import SearchSeries
 
-        return _run(CoveringSearch, check, allowance, simulates=True)
-
-
-def _run(kind: type[TimedSearch], check: Check, allowance: Allowance, *, simulates: bool) -> TimedSearch:
-    assert check.timing is not None
-    search = kind(
-        check.system,
-        check.timing,
-        check.properties,
-        limits=check.limits,
-        on_progress=allowance.on_progress,
-        stop_when_decided=check.stop_when_decided,
-        simulates=simulates,
-        max_transitions=allowance.max_work / prices.ZONE_TRANSITION,
-    )
-    search.end_when_all_violated(allowance, lambda search: prices.ZONE_TRANSITION * search.operations)
-    return search.run(allowance.spent_seconds, allowance.max_states_with_violation)
+        return SearchSeries(check, allowance, simulates=True).run(CoveringSearch, check.properties)
 
 
 ZONES = ZoneEngine()

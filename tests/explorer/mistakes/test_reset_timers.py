@@ -93,10 +93,12 @@ def test_the_timer_and_the_message_are_named(promise):
     assert hints(check(Repair(), promise)) == [HINT]
 
 
-@pytest.mark.parametrize("options", [{}, TIMED], ids=["late", "timed"])
-def test_a_message_that_is_sent_on_a_timer_is_named(options):
+@pytest.mark.parametrize(
+    ("options", "effect"), [({}, ""), (TIMED, ", so it never fires")], ids=["late", "timed"]
+)
+def test_a_message_that_is_sent_on_a_timer_is_named(options, effect):
     report = check(Repair(PeriodicRepairer(), Replica("repairer")), tombstone_goes, **options)
-    assert hints(report) == [HINT.replace("repairer", "periodic repairer")]
+    assert hints(report) == [HINT.replace("repairer", "periodic repairer") + effect]
 
 
 def test_a_timer_that_fires_after_a_fault_is_not_named():
