@@ -20,7 +20,7 @@ from everyway.language.model import Model, without_idle_parameters, zero_sizes
 from everyway.language.node import EMPTY_LABEL, state_label
 from everyway.language.semantics.fairness_summary import summarize_fairness
 from everyway.language.system import System
-from everyway.language.time.timing import Timing
+from everyway.language.time.timing import Timing, describe_timing
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.language.world import World
 from everyway.support.naming import counted, enumerated, truncate
@@ -105,7 +105,7 @@ def summary(
         return " · ".join([*parts, f"{bounds}{summarize_fairness(system)}"])
     shortest = "shortest run" if is_shortest else "may not be the shortest run"
     if isinstance(system, System):
-        shortest += f" · {system.conditions}" + (f"; {timing}" if timing else "")
+        shortest += f" · {system.conditions}" + (f"; {describe_timing(system, timing)}" if timing else "")
     return " · ".join([*parts, shortest])
 
 

@@ -113,7 +113,11 @@ def replayed(
     fresh = fresh_system(system, schedule)
     run = _execute(fresh, schedule)
     trap = None
-    if prop.kind is PropertyKind.RECOVERABLE:  # a trap is finite, so its look-ahead ends
+    if prop.kind is PropertyKind.RECOVERABLE and timing and times and isinstance(fresh, System):
+        from everyway.counterexamples.replaying.timed_traps import confirm_timed_trap
+
+        trap = confirm_timed_trap(fresh, timing, prop, run, times)
+    elif prop.kind is PropertyKind.RECOVERABLE:  # a trap is finite, so its look-ahead ends
         trap = confirm_trap(fresh, prop, run[-1][1], MAX_FORWARD_STATES)
     # The timeouts of the run and of its trap are known now. No other one is worth a long look-ahead.
     with short_lookahead(fresh):
@@ -194,7 +198,7 @@ def _trace_of(
         run, recording = reordered, record(fresh, reordered)
         violation = _confirm_violation(fresh, prop, run, loop)
     if timing is not None and times is not None and isinstance(fresh, System):
-        _check_timing(fresh, timing, run, times)
+        _check_timing(fresh, timing, run, times, loop)
     is_narrated = is_library_model(fresh)
     later: Sequence[Any] = ()
     extended: Schedule = ()
@@ -462,19 +466,15 @@ def _reordered(
     return reordered
 
 
-def _check_timing(system: System, timing: Timing, run: Schedule, times: Sequence[Fraction]) -> None:
+def _check_timing(
+    system: System, timing: Timing, run: Schedule, times: Sequence[Fraction], loop: int | None = None
+) -> None:
     """Raise ``ReplayError`` if the reference semantics of time rejects a run."""
     from everyway.language.time.timed_system import TimedSystem
 
     timed = TimedSystem(system, timing)
-    ticks = [time / timed.bounds.tick for time in times]
-    late = (
-        "its times are not multiples of the tick"
-        if any(tick.denominator != 1 for tick in ticks)
-        else timed.rejects(run, [int(tick) for tick in ticks])
-    )
-    if late:
-        raise ReplayError(f"the schedule violates its time bounds: {late}")
+    if problem := timed.rejects(run, [time / timed.bounds.tick for time in times], loop):
+        raise ReplayError(f"the schedule violates its time bounds: {problem}")
 
 
 def _execute(system: TransitionSystem, schedule: Schedule) -> list[tuple[Any, Any]]:

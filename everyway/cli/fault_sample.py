@@ -18,12 +18,12 @@ from everyway.explorer import Outcome
 from everyway.explorer.control.deadline import overtime
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import EverywayError
+from everyway.language.transition_system import time_bounds
 from everyway.reports.wording import KNOWN_LIMIT_MARK
 from everyway.support.shell import wrap_command
 
 from .options import TimeOptions
 from .summary import KNOWN_LIMIT_STYLE, ResultLine, ShownRun
-from .time_bounds import declared_timing
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Break
@@ -115,8 +115,8 @@ def describe_whole_search(
 
     if report.check.timing not in (
         None,
-        declared_timing(subject),
-    ):  # the automatic search has no options for these
+        time_bounds(report.system),
+    ):  # the automatic search has no such options
         return "To check faults under these time bounds, name them: --crashes 1 --losses 1"
     command = whole_search_command(report.check, words, promises)
     return f"To try all faults: {wrap_command(command, math.inf, ascii_only=ascii_only)}"

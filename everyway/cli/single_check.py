@@ -64,6 +64,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.control.time_limit import reserving
 from everyway.explorer.engines.bounded_search import RESUMABLE_REASONS
 from everyway.language import Protocol
+from everyway.language.time.timing import has_durations
 from everyway.reports.check_json import exit_code
 from everyway.reports.follow_up import FollowUp
 from everyway.support.address_space import describe_lack_of_memory
@@ -134,9 +135,10 @@ def run_single_check(
     max_states = options.max_states
     if max_states is None and not (options.spill or ranks or on):  # these options are for larger searches
         max_states = DEFAULT_MAX_STATES
+    may_drift = bool(time.drift) and has_durations(request.subject)
     keywords: CheckOptions = {
         **cast(CheckOptions, request.options),
-        "timing": timing_of(time, declared_timing(request.subject)),
+        "timing": timing_of(time, declared_timing(request.subject), is_drift_alone_fine=may_drift),
         "search": cast(Search, options.search),
         "limits": Limits(options.max_depth, max_states, options.max_seconds, request.max_memory),
         "engine": engine_of(options.engine),

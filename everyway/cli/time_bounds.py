@@ -17,7 +17,7 @@ def timing_of(
     """Return the time bounds from the command line, or None if none is given.
 
     Each option replaces only its own bound among those that the protocol has ``declared``.
-    ``is_drift_alone_fine`` allows ``--drift`` without ``--timeout-of``, for commands that treat timeouts as unknowns.
+    ``is_drift_alone_fine`` allows ``--drift`` without ``--timeout-of``: if the timeouts are unknowns or have durations.
 
     Raises ``UsageError`` for an invalid time or percentage, or a bound that is given twice.
     """

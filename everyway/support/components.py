@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 from .address_space import require_library
 
 Vertex = TypeVar("Vertex")
+Label = TypeVar("Label")
 
 FEW = 200_000
 """Up to this number of edges, pure Python finishes in less time than importing SciPy takes."""
@@ -55,6 +56,23 @@ def components_of(count: int, before: Any, after: Any) -> Any:
     edges = np.sort(np.asarray(before, np.int64) * count + np.asarray(after, np.int64))
     edges = edges[np.diff(edges, prepend=-1) > 0]
     return components(np.searchsorted(edges, np.arange(count + 1) * count), edges % count)
+
+
+def cyclic_components(
+    edges: Sequence[tuple[Vertex, Label, Vertex]],
+) -> list[list[tuple[Vertex, Label, Vertex]]]:
+    """Return the edges within each SCC that has any. An edge is a source, a label and a target."""
+    if not edges:
+        return []
+    numbers: dict[Vertex, int] = {}
+    sources = [numbers.setdefault(source, len(numbers)) for source, _, _ in edges]
+    targets = [numbers.setdefault(target, len(numbers)) for _, _, target in edges]
+    component = components_of(len(numbers), sources, targets).tolist()
+    inside: dict[int, list[tuple[Vertex, Label, Vertex]]] = {}
+    for source, target, edge in zip(sources, targets, edges, strict=True):
+        if component[source] == component[target]:
+            inside.setdefault(component[source], []).append(edge)
+    return list(inside.values())
 
 
 def _tarjan(begins: Sequence[int], targets: Sequence[int]) -> list[int]:

@@ -60,7 +60,7 @@ def parse_interval(words: str, option: str) -> Interval:
         )
     if not unit and any(times):
         raise UsageError(
-            f"{option} needs a unit, s, ms or us, as in {words.strip()}ms. A bare number is ambiguous here."
+            f"{option} needs a unit, such as ms, s or min, as in {words.strip()}ms. A bare number is ambiguous here."
         )
     found = Interval(times[0], None if is_range and len(ends) == 1 else times[-1])
     if found.high is not None and found.low > found.high:

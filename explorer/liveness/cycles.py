@@ -73,24 +73,24 @@ def _accepting_groups(automaton: Automaton) -> list[list[int]]:
     return groups
 
 
+def cycle_candidates(product: Product, *, has_faults: bool = False) -> Any:
+    """Return for each state of the graph whether it may lie on a fair accepting cycle. False is certain."""
+    is_candidate = np.zeros(product.graph.states, np.bool_)
+    for group in _accepting_groups(product.automaton):
+        arena = candidate_graph(product, group, has_faults)
+        if (found := _decompose(product, arena)) is not None:
+            labels, rejected, _ = found
+            members = np.flatnonzero(labels >= 0)
+            is_candidate[arena.states(members[~rejected[labels[members]]])] = True
+    return is_candidate
+
+
 def _fair_component(product: Product, group: list[int], has_faults: bool) -> Component | None:
-    graph = product.graph
-    is_weak, is_strong = graph.strengths(Strength.WEAK), graph.strengths(Strength.STRONG)
-    kinds = max(1, len(graph.kinds))
+    kinds = max(1, len(product.graph.kinds))
     arena = candidate_graph(product, group, has_faults)
-    while len(arena):
-        labels, cyclic, taken = _cyclic(arena, kinds)
-        if not cyclic:
-            return None
-        rejected = _unaccepted(product, arena.places, labels, cyclic)
-        pairs, times = _enabled_pairs(arena, labels, kinds)
-        is_never_taken = ~np.isin(pairs, taken)
-        size = np.bincount(labels[labels >= 0], minlength=cyclic)
-        where, which = pairs // kinds, pairs % kinds
-        is_always_enabled = is_never_taken & (times == size[where])
-        rejected[where[is_always_enabled & is_weak[which]]] = True
-        unfair = pairs[is_never_taken & is_strong[which]]
-        must_shrink = np.zeros(cyclic, np.bool_)
+    while (found := _decompose(product, arena)) is not None:
+        labels, rejected, unfair = found
+        must_shrink = np.zeros(len(rejected), np.bool_)
         must_shrink[unfair // kinds] = True
         good = ~rejected & ~must_shrink
         if good.any():
@@ -101,6 +101,30 @@ def _fair_component(product: Product, group: list[int], has_faults: bool) -> Com
             keep[positions[np.isin(labels[positions] * kinds + classes, unfair)]] = False
         arena = arena.only(keep, labels)
     return None
+
+
+def _decompose(product: Product, arena: CandidateGraph) -> tuple[Any, Any, Any] | None:
+    """Find the components with an internal step, and judge them; return None if there is none.
+
+    Returns each place's component, or -1; whether each component misses an acceptance set or weak fairness; and the
+    pairs of a component and a strongly fair class that is enabled but not taken in it, each encoded as one number.
+    """
+    if not len(arena):
+        return None
+    graph = product.graph
+    is_weak, is_strong = graph.strengths(Strength.WEAK), graph.strengths(Strength.STRONG)
+    kinds = max(1, len(graph.kinds))
+    labels, cyclic, taken = _cyclic(arena, kinds)
+    if not cyclic:
+        return None
+    rejected = _unaccepted(product, arena.places, labels, cyclic)
+    pairs, times = _enabled_pairs(arena, labels, kinds)
+    is_never_taken = ~np.isin(pairs, taken)
+    size = np.bincount(labels[labels >= 0], minlength=cyclic)
+    where, which = pairs // kinds, pairs % kinds
+    is_always_enabled = is_never_taken & (times == size[where])
+    rejected[where[is_always_enabled & is_weak[which]]] = True
+    return labels, rejected, pairs[is_never_taken & is_strong[which]]
 
 
 def _cyclic(arena: CandidateGraph, kinds: int) -> tuple[Any, int, Any]:

@@ -30,6 +30,11 @@ def check_handlers(system: SystemDefinition) -> None:
 
 def check_budgets(system: SystemDefinition) -> None:
     """Raise ``UsageError`` for a budget that names an unknown target, or does not fit the timeout mode."""
+    if system.faults.premature and system.has_durations:
+        raise UsageError(
+            "no timeout is premature if the timers state their durations. Shorten one with --timeout-of, or ignore "
+            "them with --timeouts late."
+        )
     if system.faults.premature and system.declared_timing is not None:
         raise UsageError(
             f"no timeout is premature under the time bounds that {type(system.protocol).__name__}.timing declares. "

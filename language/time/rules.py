@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from typing import Any, Literal
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from everyway.support.duration import Interval, parse_fraction, parse_interval
 from everyway.support.errors import UsageError
@@ -67,16 +67,21 @@ def _drift(value: Any) -> Fraction:
     return value if isinstance(value, Fraction) else parse_fraction(str(value), "drift")
 
 
+_UNSTATED_DELAY = Rule("delay", "", Interval())
+"""The default of ``Timing.delay``. Only its identity tells it from a delay of "any"."""
+
+
 @frozen
 class Timing:
     """Time bounds for a check; each time is written as on the command line, or an ``Interval`` of seconds.
 
     Args:
-        delay: the delay of all messages, e.g. ``"1..10ms"``; by default any time.
+        delay: the delay of all messages, e.g. ``"1..10ms"``. By default it is any time, or no time if the timers state
+            their durations with ``after=``.
         delays: delays by message class, by sender or receiver (a node or role), or by both, as in
             ``"coordinator:P1"``. The last match applies.
         timeouts: timeouts by role, node or class, optionally with a handler, as in ``"participant.stop_waiting"``.
-            The last match applies. Other timeouts may fire at any moment.
+            The last match applies. Other timeouts keep their ``after=``, or else may fire at any moment.
         drift: the maximum clock drift, e.g. ``"1%"``. It affects timeouts only.
 
     Raises ``UsageError`` for an invalid time.
@@ -85,7 +90,7 @@ class Timing:
     delay 1..10 ms, timeout of participant 50 ms
     """
 
-    delay: Rule = field(default=Rule("delay", "", Interval()), converter=_delay)
+    delay: Rule = field(default=_UNSTATED_DELAY, converter=_delay)
     delays: tuple[Rule, ...] = field(default=(), converter=_delays)
     timeouts: tuple[Rule, ...] = field(default=(), converter=_timeouts)
     drift: Fraction = field(default=Fraction(0), converter=_drift)
@@ -101,3 +106,8 @@ class Timing:
         if self.drift:
             parts.append(f"clocks drift by up to {float(self.drift * 100):g}%")
         return ", ".join(parts) or "no time bounds"
+
+
+def with_default_delay(timing: Timing) -> Timing:
+    """Return the time bounds for timers with ``after=``: messages take no time, unless a delay is stated."""
+    return evolve(timing, delay="0s") if timing.delay is _UNSTATED_DELAY else timing

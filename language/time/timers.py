@@ -6,12 +6,12 @@ by the first of these rules that applies to it:
 1. with ``since``, when that value changes;
 2. for a call, when its node calls that callee again;
 3. with ``awaiting``, on a sign of life as for a late timeout, and when it begins to await another node;
-4. with every step of its node.
+4. with every step of its node, but only in a model without ``after=``.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Hashable, Mapping
 from typing import Any
 
 from everyway.language.action import Action, Kind
@@ -35,12 +35,17 @@ class Timers:
         self._system = system
         self._bounds = bounds
         self._running: dict[World, Mapping[Timer, HeldTimeout]] = {}
+        self._by_nodes: dict[Hashable, Mapping[Timer, HeldTimeout]] = {}
+        """The same by the parts of a world that it depends on, which many worlds share."""
 
     def running(self, world: World) -> Mapping[Timer, HeldTimeout]:
         """Return the running timers in a fixed order, each with the nodes and cells that it awaits. It is cached."""
         found = self._running.get(world)
         if found is None:
-            found = self._running[world] = self._find_running(world)
+            nodes = world.states, world.up, world.cells
+            if nodes not in self._by_nodes:
+                self._by_nodes[nodes] = self._find_running(world)
+            found = self._running[world] = self._by_nodes[nodes]
         return found
 
     def _find_running(self, world: World) -> dict[Timer, HeldTimeout]:
@@ -50,12 +55,20 @@ class Timers:
         for wait in map(HeldTimeout.of, running_timeouts(self._system, world)):
             earlier = waits.get(wait.timer, wait)  # another outcome of the handler may read other cells
             waits[wait.timer] = wait._replace(touched=wait.touched | earlier.touched)
+        for timer in waits:
+            self._bounds.require_constant_duration(world[timer.node], timer.handler)
         return {timer: waits[timer] for timer in sorted(waits, key=_timer_order)}
 
     def continues(self, timer: Timer, before: World, action: Action, after: World) -> bool:
         """Return whether a timer runs before and after a step, and keeps its age."""
         runs = timer in self.running(before) and timer in self.running(after)
         return runs and not self._is_restarted(timer, before, action, after)
+
+    def must_end(self, timer: Timer) -> bool:
+        """Return whether a timer cannot run forever: it has a maximum, or its timeout is not exempt from fairness."""
+        rule = self._bounds.timer_rule(timer.node, timer.handler)
+        has_maximum = rule is not None and rule.takes.high is not None
+        return has_maximum or timer.handler not in self._system.fairness.exempt
 
     def _is_restarted(self, timer: Timer, before: World, action: Action, after: World) -> bool:
         is_own = action.node == timer.node
@@ -73,7 +86,7 @@ class Timers:
                 sent.call is Call.REQUEST and sent.to == timer.callee for sent in action.sent
             )
         if handler.trigger.awaiting is None:
-            return is_own
+            return is_own and not self._system.has_durations
         wait = self.running(before)[timer]
         awaits_another = not self.running(after)[timer].awaited <= wait.awaited
         return awaits_another or wait.is_reset_in(BottomComponent.of([before], [action]))

@@ -34,7 +34,7 @@ from everyway.invariants.machinery.connection import connect
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import UsageError
 from everyway.language.system import System
-from everyway.language.time.timing import Bounds, Timing
+from everyway.language.time.timing import Bounds, Timing, has_durations
 from everyway.proofs.reports.timing_json import timing_as_json
 from everyway.proofs.timing.boundary import Sides, borders
 from everyway.proofs.timing.condition import format_cell
@@ -100,7 +100,13 @@ def timing(
     system = build_within(
         building_limits,
         lambda: as_system(
-            subject, faults=budgets, timeouts="early", network=network or None, copies=copies_of(copies)
+            subject,
+            faults=budgets,
+            timeouts=None
+            if has_durations(subject)
+            else "early",  # a mode would change what restarts the timers
+            network=network or None,
+            copies=copies_of(copies),
         ),
     )
     (prop, *others), _ = resolve_promises(system, property)

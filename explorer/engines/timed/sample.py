@@ -17,6 +17,8 @@ from everyway.language.time.timed_system import TICK, TimedSystem, TimedWorld
 from everyway.language.time.timing import Timing
 from everyway.language.world import is_progress
 
+from .search import DECIDED
+
 USUAL_MESSAGES = 16
 """Each message in flight beyond this number adds to the work of a step, which must copy its clock."""
 
@@ -33,7 +35,7 @@ class TimedSample(Sample):
         time_limit: TimeLimit,
     ) -> None:
         self._timed = TimedSystem(system, timing)
-        self._lifted = {prop: self._lift(prop) for prop in properties}
+        self._lifted = {prop: self._lift(prop) for prop in properties if prop.kind in DECIDED}
         super().__init__(self._timed, list(self._lifted.values()), max_depth, time_limit)
         self._checks_states = False
         if (is_within := boundary_of(system)) is not None:
@@ -75,7 +77,7 @@ class TimedSample(Sample):
 
     def refutation(self, prop: Property) -> Verdict | None:
         """Return a counterexample or witness, with the time of each step in place of the ticks."""
-        verdict = super().refutation(self._lifted[prop])
+        verdict = super().refutation(self._lifted[prop]) if prop in self._lifted else None
         if verdict is None:
             return None
         path, times, ticks = [], [], 0

@@ -1,19 +1,25 @@
 """The schedule of a run: the earliest time of each step.
 
 Each clock measures the time since an earlier step, so every bound on a clock bounds the difference between the times of
-two steps. The earliest solution is given by longest paths (Bellman & Ford).
+two steps. The earliest solution is given by longest paths (Bellman & Ford). The bounds of a loop are convex, so if it
+can repeat forever, it can do so with a fixed period.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from fractions import Fraction
+from typing import NamedTuple
 
-from attrs import frozen
+from attrs import evolve, frozen
 
+from everyway.explorer.verdict import Path, Visit
+from everyway.language.time.timed_system import Ticks
 from everyway.language.time.timing import Bounds
-from everyway.support.errors import EverywayError
 
-from .location import Edge, Invariant, Limit
+from .location import Edge, Invariant, Limit, Location, LocationGraph
+
+NO_SCHEDULE = "internal error: the time bounds of a counterexample have no solution. Please report this."
 
 
 @frozen
@@ -54,29 +60,115 @@ def differences(start: Invariant, legs: Sequence[Leg]) -> Iterator[Difference]:
             yield Difference(begun[limit.clock - 1], number, limit.kind, limit)
 
 
-def earliest(bounds: Bounds, start: Invariant, legs: Sequence[Leg]) -> tuple[int, ...]:
-    """Return the earliest time of each step of a run, in ticks, beginning with 0 for the start.
+def without_first_minima(legs: Sequence[Leg], clocks: Collection[int]) -> tuple[Leg, ...]:
+    """Return a run without the lower bounds on some initial clocks, up to their first resets."""
+    relaxed = []
+    for leg in legs:
+        limits = tuple(one for one in leg.edge.limits if one.kind == "at most" or one.clock not in clocks)
+        relaxed.append(Leg(evolve(leg.edge, limits=limits), leg.stay) if clocks else leg)
+        clocks = [clock for clock, source in enumerate(leg.edge.sources, 1) if source in clocks]
+    return tuple(relaxed)
 
-    Raises ``EverywayError`` if there is no solution, which is an internal error, as the search found the run.
+
+def timed_run(
+    graph: LocationGraph, start: Location, edges: Sequence[Edge], loop: int | None = None
+) -> tuple[Path, tuple[Fraction, ...]] | None:
+    """Return the path along some edges, with the time of each step in seconds; None if no times fit.
+
+    The edges from position ``loop`` on repeat with a fixed period. A timer first fires early only if it must.
     """
-    times = [0] * (len(legs) + 1)
-    found = list(differences(start, legs))
-    for _ in range(len(times) + 1):
-        is_settled = True
-        for one in found:
-            ticks = 0
-            if one.limit is not None:
-                low, high = bounds.ticks(one.limit.rule)
-                ticks = (low if one.limit.side == "low" else high) or 0
-            if one.kind == "at least":
-                second, least = one.later, times[one.earlier] + ticks
-            else:
-                second, least = one.earlier, times[one.later] - ticks
-            if times[second] < least:
-                times[second] = least
-                is_settled = False
-        if is_settled:
-            return tuple(times)
-    raise EverywayError(
-        "internal error: the time bounds of a counterexample have no solution. Please report this."
+    bounds = graph.clocks.bounds
+    loop_length = 0 if loop is None else len(edges) - loop
+    # Only the second round of a loop has the bounds that lead from one round to the next.
+    legs = [Leg(edge, graph.stay(edge.target)) for edge in (*edges, *edges[len(edges) - loop_length :])]
+
+    def solve(early: Collection[int]) -> tuple[Ticks, ...] | None:
+        return earliest(bounds, graph.stay(start), without_first_minima(legs, early), loop_length)
+
+    early = {phase.clock for phase in graph.phases(start)}
+    if (ticks := solve(early)) is None:
+        return None
+    for clock in sorted(early):
+        if (in_phase := solve(early - {clock})) is not None:
+            early.remove(clock)
+            ticks = in_phase
+    path = (Visit(None, start.world), *(Visit(edge.action, edge.target.world) for edge in edges))
+    return path, tuple(tick * bounds.tick for tick in ticks)
+
+
+def earliest(
+    bounds: Bounds, start: Invariant, legs: Sequence[Leg], loop_length: int = 0
+) -> tuple[Ticks, ...] | None:
+    """Return the earliest time of each step of a run in ticks, beginning with 0 for the start; None if none fit.
+
+    With a ``loop_length``, the legs end with two rounds of a loop, and the result ends after the first. The period is
+    the least that fits, but at least one tick if time can pass in the loop.
+    """
+    last = len(legs) - loop_length
+    waits = [_wait_of(bounds, one, last, loop_length) for one in differences(start, legs)]
+    if loop_length:
+        waits += [
+            _Wait(last - loop_length, last, 0, periods=1),
+            _Wait(last, last - loop_length, 0, periods=-1),
+        ]
+    # In this order, one pass carries a delay through any number of steps in either direction (Yen 1970).
+    waits.sort(key=lambda wait: (0, wait.source) if wait.source < wait.target else (1, -wait.source))
+    period: Ticks
+    for period in (1, 0) if loop_length else (0,):
+        while isinstance(found := _longest_paths(waits, last + 1, period), list):
+            periods = sum(wait.periods for wait in found)
+            if periods >= 0:
+                break  # a longer period would not help
+            period = Fraction(sum(wait.ticks for wait in found), -periods)
+        else:
+            return found
+    return None
+
+
+class _Wait(NamedTuple):
+    """Step ``target`` comes at least so many ticks and periods after step ``source``. Both amounts may be negative."""
+
+    source: int
+    target: int
+    ticks: int
+    periods: int
+
+
+def _wait_of(bounds: Bounds, difference: Difference, last: int, loop_length: int) -> _Wait:
+    """Return a bound as a wait between steps up to ``last``. A later step comes one period after its counterpart."""
+    ticks = 0
+    if difference.limit is not None:
+        low, high = bounds.ticks(difference.limit.rule)
+        ticks = (low if difference.limit.side == "low" else high) or 0
+    source, target = difference.earlier, difference.later
+    if difference.kind == "at most":
+        source, target, ticks = target, source, -ticks
+    source_round, target_round = int(source > last), int(target > last)
+    return _Wait(
+        source - source_round * loop_length,
+        target - target_round * loop_length,
+        ticks,
+        source_round - target_round,
     )
+
+
+def _longest_paths(waits: Sequence[_Wait], steps: int, period: Ticks) -> tuple[Ticks, ...] | list[_Wait]:
+    """Return the earliest times that keep all waits, or else a list of waits that form a positive cycle."""
+    times: list[Ticks] = [0] * steps
+    reasons: dict[int, _Wait] = {}
+    while True:
+        delayed = None
+        for wait in waits:
+            least = times[wait.source] + wait.ticks + wait.periods * period
+            if times[wait.target] < least:
+                times[wait.target] = least
+                reasons[wait.target] = wait
+                delayed = wait.target
+        if delayed is None:
+            return tuple(times)
+        chain: dict[int, _Wait] = {}
+        while delayed in reasons and delayed not in chain:
+            chain[delayed] = reasons[delayed]
+            delayed = reasons[delayed].source
+        if delayed in chain:
+            return list(chain.values())[list(chain).index(delayed) :]

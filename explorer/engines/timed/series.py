@@ -1,4 +1,4 @@
-"""The searches of one check under time bounds, in their order: exact zones, then hulls, then exact zones again."""
+"""The searches of one check under time bounds, in their order: exact zones, hulls if needed, and then progress."""
 
 from __future__ import annotations
 
@@ -15,10 +15,15 @@ from everyway.explorer.control import prices
 from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance
-from everyway.invariants.machinery.property import Property
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.machinery.fair_runs import premises_of
+from everyway.invariants.machinery.property import Property, PropertyKind
 
 from .hulls import GuidedSearch, HullSearch
-from .search import TimedSearch
+from .loops import TailSearch, TimedLoopSearch
+from .search import DECIDED, TimedSearch, obstacle_to_progress
+from .traps import TimedTrapSearch
+from .zero_time import withhold_passes_if_time_stops
 
 Search = TypeVar("Search", bound=TimedSearch)
 MIN_ZONES, ZONES_PER_WORLD = 1_000, 5
@@ -33,12 +38,19 @@ class SearchSeries:
     def __init__(self, check: Check, allowance: Allowance, *, simulates: bool) -> None:
         self._check = check
         self._allowance = allowance
-        self._simulates = simulates
+        is_possible = not obstacle_to_progress(check.system)
+        self._progress = [prop for prop in check.properties if is_possible and prop.kind not in DECIDED]
+        self._simulates = (
+            simulates and not self._progress
+        )  # a simulated zone may have a trap that no other has
         self._searches: list[TimedSearch] = []
 
     def decide(self) -> TimedSearch:
         """Return the search whose counts are reported, with the verdicts of all."""
         main = self._search_states()
+        if main.is_complete and self._check.system.has_durations:
+            self._decide_progress(main)
+            withhold_passes_if_time_stops(main)
         main.other_operations = sum(one.statistics.transitions for one in self._searches if one is not main)
         main.time_limit.reason = self._interruption
         return main
@@ -77,6 +89,28 @@ class SearchSeries:
         # The notices about a pass come from the reported search, so that must be complete too.
         if verdict.path is not None or (guided.is_complete and hulls.is_complete):
             hulls.adopted[prop] = verdict
+
+    def _decide_progress(self, main: TimedSearch) -> None:
+        for prop in self._progress:
+            for premise in premises_of(prop):
+                main.statistics.premises[prop.name] = sum(
+                    premise.judge(world) is None for world in main.worlds
+                )
+        temporal = [prop for prop in self._progress if prop.kind is PropertyKind.TEMPORAL]
+        for kind in (TailSearch, TimedLoopSearch):
+            if temporal:
+                loops = self.run(partial(kind, reached=main), temporal)
+                main.adopted |= {verdict.property: verdict for verdict in loops.verdicts()}
+                temporal = [
+                    prop
+                    for prop in temporal
+                    if main.adopted[prop].outcome is Outcome.UNKNOWN
+                    and not main.adopted[prop].rests_on_boundary
+                ]
+        for prop in self._progress:
+            if prop.kind is PropertyKind.RECOVERABLE:
+                traps = self.run(partial(TimedTrapSearch, reached=main), [prop], stop_when_decided=True)
+                [main.adopted[prop]] = traps.verdicts()
 
     def _is_fragmented(self, statistics: Statistics) -> bool:
         """Return whether the same worlds get ever more zones. Hulls do not keep track of depth."""
@@ -127,6 +161,12 @@ class SearchSeries:
 
         own_allowance = evolve(allowance, reason_to_stop=reason_to_stop)
         search.end_when_all_violated(own_allowance, lambda search: prices.ZONE_TRANSITION * search.operations)
+        search.time_limit.reason = self._interruption
         earlier.append(search)
         spent_seconds = allowance.spent_seconds + time.monotonic() - earlier[0].started
         return search.run(spent_seconds, allowance.max_states_with_violation)
+
+
+def _is_open(verdict: Verdict) -> bool:
+    """Return whether a further search may decide a promise. None can if the boundary has left it undecided."""
+    return verdict.outcome is Outcome.UNKNOWN and not verdict.rests_on_boundary

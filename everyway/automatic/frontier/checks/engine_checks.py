@@ -14,6 +14,7 @@ from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES
 from everyway.explorer.portfolio.methods import Method, engine_for_method
+from everyway.explorer.verdict import UndecidedBy
 from everyway.invariants.machinery.property import Property
 from everyway.language.reads import Read
 
@@ -53,6 +54,11 @@ def check_by_method(
         result = evolve(result.without_passes(), states=0, is_cut=True, stopped_by=reason, coverage=None)
     if not search.is_complete:
         result = evolve(result, growth=search.steady_growth())
+    elif any(verdict.undecided_by is UndecidedBy.LIMIT for verdict in decision.verdicts):
+        # All states were visited, but the search for loops or traps under time bounds needs more work.
+        result = evolve(
+            result, is_complete=False, is_cut=True, stopped_by=result.stopped_by or StopReason.MAX_WORK
+        )
     purity_cases = (
         min(result.states, MAX_FIRST_STATES) * len(check.properties) if decision.is_fully_audited else 0
     )

@@ -1,0 +1,100 @@
+"""Decides ``recoverable`` where messages take no time. A zone may mix values that can reach the goal with others.
+
+A backward search finds all clock values from which the goal can be reached. The promise holds if these cover the
+integer points of every reachable zone. It is violated if an exact zone has none of them.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from typing import Any
+
+from everyway.explorer.liveness.boundary import qualify
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.machinery.property import Property
+
+from .location import Edge, Location
+from .search import TimedSearch
+from .zone import Zone
+
+
+class TimedTrapSearch(TimedSearch):
+    """Decides one promise, given a complete search that has ``reached`` all zones. See ``TimedSearch``."""
+
+    def __init__(self, *arguments: Any, reached: TimedSearch, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self._reached = reached
+        self._hulls = {location: Zone.hull(zones) for location, zones in reached.passed.items()}
+        self._recovering: dict[Location, list[Zone]] = {}
+
+    def _search(self) -> None:
+        [prop] = self.properties
+        with self.time_limit:
+            self._recovering = self._search_backwards(prop)
+            if self._may_be_trapped(prop, self._recovering):
+                if not self.stopped_by:  # otherwise values may be missing, which would look like a trap
+                    self._explore()
+                return
+            verdict = Verdict(prop, Outcome.HOLDS)
+            if self._reached.statistics.pruned:
+                verdict = qualify(
+                    verdict,
+                    lambda other: self._may_be_trapped(other, self._search_backwards(other)),
+                    lambda goal: (goal.judge(world) is None for world in self._reached.worlds),
+                )
+            self.adopted[prop] = verdict
+
+    def _search_backwards(self, prop: Property) -> dict[Location, list[Zone]]:
+        """Return for each location the values within its hull from which steps other than faults reach the goal."""
+        entering = defaultdict(list)
+        for edge, source in self._reached.edges.items():
+            if not edge.action.is_fault and (prop.repairs or not edge.action.is_repair):
+                entering[edge.target].append((source, edge))
+        found = {one: [hull] if prop.judge(one.world) is None else [] for one, hull in self._hulls.items()}
+        waiting = deque((location, zone) for location, zones in found.items() for zone in zones)
+        while waiting and not self._must_stop(len(waiting)):
+            location, zone = waiting.popleft()
+            for source, edge in entering[location] if zone in found[location] else ():
+                self.statistics.transitions += 1
+                before = self._before(source, edge, zone)
+                if before is not None and not any(map(before.is_within, found[source])):
+                    found[source] = [*(one for one in found[source] if not one.is_within(before)), before]
+                    waiting.append((source, before))
+        return found
+
+    def _before(self, source: Location, edge: Edge, target: Zone) -> Zone | None:
+        """Return the values that can wait for an edge, and then take it into a zone; None if there are none."""
+        hull = self._hulls[source]
+        enabled = self._limited(hull, edge.limits)
+        leaving = None if enabled is None else enabled.intersection(target, edge.sources)
+        if leaving is None or self.graph.stay(source).is_urgent:
+            return leaving
+        return hull.intersection(leaving.earlier())
+
+    def _may_be_trapped(self, prop: Property, recovering: dict[Location, list[Zone]]) -> bool:
+        return any(
+            prop.is_premise_met(location.world)
+            and not all(zone.is_covered_by(recovering[location]) for zone in zones)
+            for location, zones in self._reached.passed.items()
+        )
+
+    def _is_trapped(self, location: Location, zone: Zone) -> bool:
+        is_cut_off = all(zone.intersection(other) is None for other in self._recovering[location])
+        return is_cut_off and self.properties[0].is_premise_met(location.world)
+
+    def _is_known(self, location: Location, zone: Zone) -> bool:
+        return super()._is_known(location, zone) and not self._is_trapped(location, zone)
+
+    def _remember(self, location: Location, zone: Zone) -> None:
+        super()._remember(location, zone)
+        if not self.found and self._is_trapped(location, zone):
+            self.found[0] = (len(self._nodes) - 1, None, self.properties[0].judge(location.world))
+
+    def _verdict(self, position: int, prop: Property) -> Verdict:
+        if not self.found:
+            return self.undecided(
+                prop, "it depends on the exact values of the clocks, which the zones do not separate"
+            )
+        number, _, violation = self.found[0]
+        path, times = self._run_to(number, None)
+        return Verdict(prop, Outcome.VIOLATED, path, violation, is_shortest=False, times=times)
