@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from fractions import Fraction
 from typing import TYPE_CHECKING
 
-from everyway.counterexamples.explaining.headline import describe_round, format_steps
+from everyway.counterexamples.explaining.headline import describe_round
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import RootCause, Trace
 from everyway.counterexamples.wording.modelled_network import split_notes
-from everyway.counterexamples.wording.sentences import capitalized
+from everyway.counterexamples.wording.sentences import capitalized, format_steps
+from everyway.support.duration import format_time
 
 if TYPE_CHECKING:
     from .frame import Frame
@@ -112,6 +114,13 @@ def _named_promise(trace: Trace) -> str:
     return f"{capitalized(trace.property)}: {trace.description}"
 
 
+def describe_period(trace: Trace) -> str:
+    """Return how often the loop of a timed run repeats, such as " every 5 s"; empty if it takes no time."""
+    times = [Fraction(0), *(step.time or Fraction(0) for step in trace.steps)]
+    period = Fraction(0) if trace.loop is None else times[-1] - times[trace.loop]
+    return f" every {format_time(period)}" if period else ""
+
+
 def describe_ending(trace: Trace) -> str:
     """Return how a run goes on in which something never happens; empty for other runs."""
     whole = continued(trace)
@@ -119,7 +128,7 @@ def describe_ending(trace: Trace) -> str:
     if trace.round is not None:
         return f"{capitalized(describe_round(trace.round))}."
     if whole.repeated:
-        steps = format_steps(whole.repeated[0], whole.repeated[-1]).capitalize()
+        steps = format_steps(whole.repeated[0], whole.repeated[-1]).capitalize() + describe_period(whole)
         return f"{steps} forever." + (" No other order of steps reaches the goal." if is_trap else "")
     if whole.loop is not None:
         return "Nothing more happens: the wait never ends." if is_trap else "The run can stay here forever."

@@ -298,7 +298,7 @@ def lay_out(trace: Trace, *, is_folded: bool = True, dangling: Sequence[Stopped]
         tuple(_segments(trace, marks)),
         tuple(_partition_sides(trace, nodes)),
         tuple(_lines(step.description, STORY_WIDTH - 46) for step in trace.steps),
-        tuple(format_times(trace)),
+        tuple(format_times(trace, hidden)),
         () if nodes else tuple(_changes(trace)),
         tuple(wrapped(left, SMALL_SIZE, width - 2 * PAD)) if left else (),
         folded,
@@ -583,13 +583,13 @@ def _partition_sides(trace: Trace, nodes: Sequence[str]) -> Iterator[PartitionSi
             opened = step if step is not None and step.sides else None
 
 
-def format_times(trace: Trace) -> Iterator[str]:
-    """Yield the time of each step; empty if it is unknown or equal to that of the previous step."""
+def format_times(trace: Trace, hidden: Container[int] = ()) -> Iterator[str]:
+    """Yield the time of each step; empty if it is unknown, or equal to that of a previous step that is shown."""
     unit = fitting_unit(step.time for step in trace.steps if step.time is not None)
     before = None
     for step in trace.steps:
         yield "" if step.time is None or step.time == before else format_time(step.time, unit)
-        before = step.time
+        before = None if step.number in hidden else step.time
 
 
 def start_values(trace: Trace) -> list[str]:

@@ -12,7 +12,7 @@ from everyway.counterexamples.trace import Cause, Round, Trace
 from everyway.counterexamples.values.parts import variables_of
 from everyway.counterexamples.wording.labels import library_original
 from everyway.counterexamples.wording.modelled_network import network_node, without_network_node
-from everyway.counterexamples.wording.sentences import calm, capitalized, describe_write
+from everyway.counterexamples.wording.sentences import calm, capitalized, describe_write, format_steps
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind, claim_of
 from everyway.language.action import Action, Kind
 from everyway.language.faults import FAULTS
@@ -102,6 +102,7 @@ def summary(
             parts.append(counted(number, *kind.in_run or (kind.singular, kind.plural)))
     if loop is not None:
         bounds = f"{system.conditions}; " if isinstance(system, System) else ""
+        bounds += f"{describe_timing(system, timing)}; " if timing else ""
         return " · ".join([*parts, f"{bounds}{summarize_fairness(system)}"])
     shortest = "shortest run" if is_shortest else "may not be the shortest run"
     if isinstance(system, System):
@@ -181,11 +182,6 @@ def describe_miss(steps: int, loop: int | None, comparison: str) -> str:
     else:
         ending = f"This run stops after step {steps}" if steps else "No step is possible at the start"
     return _full_stop(f"{ending}; {comparison}" if comparison else ending)
-
-
-def format_steps(first: int, last: int) -> str:
-    """Describe a loop, e.g. "steps 5 to 8 repeat"."""
-    return f"step {first} repeats" if first == last else f"steps {first} to {last} repeat"
 
 
 def promise(prop: Property, steps: int, is_violation: bool, remark: str, loop: int | None = None) -> str:

@@ -193,12 +193,10 @@ def _trace_of(
     if timing is None and prop.kind is not PropertyKind.EVERY_STEP:
         run = _with_plain_crashes(fresh, run)
     violation = _confirm_violation(fresh, prop, run, loop)
-    recording = record(fresh, run)
+    recording = _timed_recording(fresh, run, timing, times, loop)
     if timing is None and (reordered := _in_readable_order(fresh, prop, run, recording, loop)):
         run, recording = reordered, record(fresh, reordered)
         violation = _confirm_violation(fresh, prop, run, loop)
-    if timing is not None and times is not None and isinstance(fresh, System):
-        _check_timing(fresh, timing, run, times, loop)
     is_narrated = is_library_model(fresh)
     later: Sequence[Any] = ()
     extended: Schedule = ()
@@ -209,7 +207,6 @@ def _trace_of(
         if timing is None:
             extended, extended_loop = extend_run(fresh, run, repairs=prop.repairs, is_narrated=is_narrated)
             later = (*later, extended[-1][1])
-    recording = _with_times(recording, times)
     states = [state for _, state in run]
     shadow = () if prop.refines is None else tuple(prop.refines.describe_all(states))
     blame: tuple[Cause, ...] = ()
@@ -377,9 +374,7 @@ def _trace_of_miss(system: TransitionSystem, goal: Property, run: SampleRun, tim
     states = tuple(state for _, state in run.schedule)
     violation = goal.judge(states[-1])
     assert violation is not None
-    if timing is not None and run.times is not None and isinstance(system, System):
-        _check_timing(system, timing, run.schedule, run.times)
-    recording = _with_times(record(system, run.schedule), run.times)
+    recording = _timed_recording(system, run.schedule, timing, run.times)
     evidence = find_evidence(goal, violation, states, recording.steps)
     never_reached = f"“{capitalized(goal.name)}” is never reached"
     endless = Continuation((), (), recording.messages, recording.tones, loop=None)
@@ -411,9 +406,23 @@ def _trace_of_miss(system: TransitionSystem, goal: Property, run: SampleRun, tim
     )
 
 
-def _with_times(recording: Recording, times: Sequence[Fraction] | None) -> Recording:
-    if times is None:
-        return recording
+def _timed_recording(
+    system: TransitionSystem,
+    run: Schedule,
+    timing: Timing | None,
+    times: Sequence[Fraction] | None,
+    loop: int | None = None,
+) -> Recording:
+    """Record a run, with its times if it has any. Raises ``ReplayError`` if the time bounds do not allow these."""
+    if timing is None or times is None or not isinstance(system, System):
+        return record(system, run)
+    from everyway.counterexamples.runs.timer_notes import timer_notes
+    from everyway.language.time.timed_system import TimedSystem
+
+    timed = TimedSystem(system, timing)
+    if problem := timed.rejects(run, [time / timed.bounds.tick for time in times], loop):
+        raise ReplayError(f"the schedule violates its time bounds: {problem}")
+    recording = record(system, run, timer_notes(timed.clocks, run, times))
     steps = (evolve(step, time=time) for step, time in zip(recording.steps, times[1:], strict=True))
     return recording._replace(steps=tuple(steps))
 
@@ -464,17 +473,6 @@ def _reordered(
         if is_decided:
             return None
     return reordered
-
-
-def _check_timing(
-    system: System, timing: Timing, run: Schedule, times: Sequence[Fraction], loop: int | None = None
-) -> None:
-    """Raise ``ReplayError`` if the reference semantics of time rejects a run."""
-    from everyway.language.time.timed_system import TimedSystem
-
-    timed = TimedSystem(system, timing)
-    if problem := timed.rejects(run, [time / timed.bounds.tick for time in times], loop):
-        raise ReplayError(f"the schedule violates its time bounds: {problem}")
 
 
 def _execute(system: TransitionSystem, schedule: Schedule) -> list[tuple[Any, Any]]:

@@ -14,6 +14,7 @@ from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
 from everyway.explorer.verdict import EARLY_HEAL
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.system import System
 from everyway.support.naming import enumerated
 
 from .frontier_table import legend, rows
@@ -29,7 +30,7 @@ from .frontier_wording import (
     skipped_searches,
     untried_faults,
 )
-from .scope import describe_restrictions, other_assumptions
+from .scope import RENEWED_DEADLINES, describe_restrictions, other_assumptions
 
 MAX_LINES = 3
 TEXT_WIDTH = 68
@@ -84,6 +85,10 @@ def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: boo
     yield from describe_restrictions(
         frontier.check, frontier.findings, passed, is_short=not is_verbose, is_verbose=is_verbose
     )
+    system = frontier.check.system
+    is_unstated = isinstance(system, System) and system.has_durations and not system.faults.restarts
+    if passed and is_unstated and "restarts" in occurring_faults(frontier):
+        yield RENEWED_DEADLINES
     reworded = [] if is_verbose else [FAIR_REPAIRS, EARLY_HEAL]
     yield from other_assumptions(
         [one for one in frontier.findings if one.code not in (SEARCH_BOUNDED, *reworded)],

@@ -17,6 +17,7 @@ from attrs import evolve, frozen
 from everyway.explorer.engine import Explored
 from everyway.explorer.engines.reference.sample import Sample
 from everyway.explorer.mistakes.awaited_choices import awaited_choices
+from everyway.explorer.mistakes.common_start import common_start
 from everyway.explorer.mistakes.purity import Purity
 from everyway.explorer.mistakes.reset_timers import reset_timers
 from everyway.explorer.mistakes.timer_order import orders_in_sample
@@ -170,6 +171,8 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None
         findings += tuple(dict.fromkeys(orders_in_sample(sample, verdicts, claims)))
         if search is not None:
             findings += tuple(reset_timers(sample, search, _unsuspected_handlers(verdicts, search)))
+        if search is not None and claims:
+            findings += tuple(common_start(search))
     refuted = {prop: found for prop in claims if (found := sample.refutation(prop)) is not None}
     difference = ""
     if refuted:

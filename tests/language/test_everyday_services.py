@@ -225,7 +225,7 @@ def test_a_step_shows_that_it_withheld_a_copy():
     [step] = [step for step in report.trace(report["no gap"]).steps if "withheld" in step.story]
     assert (step.text, step.note) == (
         "in receives put on from a: forward",
-        "copy withheld: already in flight",
+        "not resent: a copy is still in flight",
     )
     assert [finding.code for finding in report.assumptions] == WITHHELD
 

@@ -102,7 +102,7 @@ def earliest(
     """Return the earliest time of each step of a run in ticks, beginning with 0 for the start; None if none fit.
 
     With a ``loop_length``, the legs end with two rounds of a loop, and the result ends after the first. The period is
-    the least that fits, but at least one tick if time can pass in the loop.
+    the least that fits, but at least one tick if the loop has timers and time can pass in it.
     """
     last = len(legs) - loop_length
     waits = [_wait_of(bounds, one, last, loop_length) for one in differences(start, legs)]
@@ -114,7 +114,8 @@ def earliest(
     # In this order, one pass carries a delay through any number of steps in either direction (Yen 1970).
     waits.sort(key=lambda wait: (0, wait.source) if wait.source < wait.target else (1, -wait.source))
     period: Ticks
-    for period in (1, 0) if loop_length else (0,):
+    has_timers = any(leg.edge.sources for leg in legs[last:])
+    for period in (1, 0) if has_timers else (0,):
         while isinstance(found := _longest_paths(waits, last + 1, period), list):
             periods = sum(wait.periods for wait in found)
             if periods >= 0:

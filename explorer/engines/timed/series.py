@@ -51,7 +51,7 @@ class SearchSeries:
         if main.is_complete and self._check.system.has_durations:
             self._decide_progress(main)
             withhold_passes_if_time_stops(main)
-        main.other_operations = sum(one.statistics.transitions for one in self._searches if one is not main)
+        main.other_operations = sum(one.own_operations for one in self._searches if one is not main)
         main.time_limit.reason = self._interruption
         return main
 
@@ -119,7 +119,7 @@ class SearchSeries:
 
     @property
     def _work_left(self) -> float:
-        transitions = sum(search.statistics.transitions for search in self._searches)
+        transitions = sum(search.own_operations for search in self._searches)
         return self._allowance.max_work - prices.ZONE_TRANSITION * transitions
 
     @property

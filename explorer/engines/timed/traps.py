@@ -97,4 +97,4 @@ class TimedTrapSearch(TimedSearch):
             )
         number, _, violation = self.found[0]
         path, times = self._run_to(number, None)
-        return Verdict(prop, Outcome.VIOLATED, path, violation, is_shortest=False, times=times)
+        return Verdict(prop, Outcome.VIOLATED, path, violation, times=times)

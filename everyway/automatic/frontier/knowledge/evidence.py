@@ -123,6 +123,7 @@ class Evidence:
         self.reading_budgets: set[str] = set()
         """The promises that have read how many faults are left. No result of theirs follows from another."""
         self.is_timed = self.check.timing is not None
+        self.has_durations = self.is_timed and self.check.system.has_durations
         """Whether the checks have time bounds. Only zones keep to these: no other search, sample or shrinking does."""
         self.add_properties(self.check.properties)
 

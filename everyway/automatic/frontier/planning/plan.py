@@ -70,6 +70,7 @@ BEYOND = "bugs beyond the bound"
 
 STAGES: Sequence[Stage] = (
     Stage("single faults", samples.sample_single_faults),
+    Stage("the border of losses", fault_budgets.find_border_of_losses),
     Stage("no narrowing", sizes.sample_lifted),
     Stage("safety", safety.decide_within_bound),
     Stage("cheap cells", table.try_cells),

@@ -9,8 +9,42 @@ from everyway.automatic.frontier.knowledge.implications import is_held, open_pro
 from everyway.automatic.frontier.planning.requests import Batches
 from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState, explicit
 from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
+from everyway.invariants.machinery.property import PropertyKind
 
 from .sizes import complete_samples
+
+MAX_BORDER = 200
+"""The most losses that are tried one by one."""
+
+
+def find_border_of_losses(state: PlanState) -> Batches:
+    """If timers have durations, find how many losses each promise survives. That is how many retries fit in a wait."""
+    space, evidence = state.space, state.evidence
+    for axis in state.faults if evidence.has_durations else ():
+        if axis.name != "losses":
+            continue
+        yield explicit([state.raised(axis)], state.cell_work)
+        if state.raised(axis) not in evidence.complete:
+            return
+        yield explicit([space.alone(axis, ANY)], state.cell_work)
+        tried: set[int] = set()
+        while counts := {_next_count(state, axis, name) for name in evidence.properties} - tried - {0}:
+            tried.add(min(counts))
+            yield explicit([space.alone(axis, min(counts))], state.cell_work)
+
+
+def _next_count(state: PlanState, axis: Axis, name: str) -> int:
+    """Return the number of faults that narrows down a promise's border; 0 if there is nothing to narrow."""
+    space, evidence = state.space, state.evidence
+    counts = range(axis.usual + 1, MAX_BORDER + 1)
+    open_counts = [count for count in counts if name in open_promises(evidence, space.alone(axis, count))]
+    if not open_counts or evidence.properties[name].kind is PropertyKind.POSSIBLE:
+        return 0
+    if (
+        open_counts[-1] < MAX_BORDER
+    ):  # a run has one fault more, and the shortest run rarely has needless ones
+        return open_counts[-1]
+    return min(2 * open_counts[0], MAX_BORDER)
 
 
 def remove_limits(state: PlanState) -> Batches:
