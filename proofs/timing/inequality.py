@@ -9,6 +9,9 @@ from typing import Any
 
 from attrs import frozen
 
+from everyway.support.duration import format_time
+from everyway.support.units import exact_seconds
+
 Row = tuple[int, ...]
 """A linear expression: a coefficient for each parameter."""
 
@@ -74,7 +77,7 @@ def format_inequality(one: Inequality, terms: Mapping[str, Row], solved_for: Seq
     # weight * alone + rest <= 0. Dividing by a negative weight reverses the inequality.
     rest = {name: -other if weight > 0 else other for name, other in weights.items() if other}
     common = gcd(*rest.values())
-    if common % weight == 0:
+    if common % weight == 0 or (len(rest) == 1 and all(map(_seconds_of, rest))):
         common = abs(weight)
     sign = ("<" if weight > 0 else ">") + ("" if one.is_strict else "=")
     left = _sum({alone: Fraction(abs(weight), common)})
@@ -93,15 +96,19 @@ def _in_terms(row: Row, terms: Mapping[str, Row]) -> dict[str, int]:
     return weights
 
 
+def _seconds_of(term: str) -> Fraction | None:
+    """Return the value of the constant term, which is named as a time; None for an unknown."""
+    return exact_seconds(term, term, default_unit="s")
+
+
 def _sum(weights: Mapping[str, Fraction]) -> str:
     if not weights:
         return "0"
     words = ""
     for name, weight in sorted(weights.items(), key=lambda item: item[1] < 0):
         size = abs(weight)
-        unit = name.partition(" ")
-        if unit[1] and unit[0] == "1":  # a constant, written as a multiple of its unit
-            term_text = f"{_number(size)} {unit[2]}"
+        if unit := _seconds_of(name):
+            term_text = format_time(size * unit)
         else:
             term_text = name if size == 1 else f"{_number(size)}·{name}"
         if not words:
