@@ -18,7 +18,7 @@ from .model import Model
 from .network import Network
 from .node import Node
 from .observer import Observer
-from .time.rules import Timing
+from .time.rules import Timing, with_default_delay
 from .world import World
 
 Tone = Literal["idle", "wait", "near", "good", "stop"]
@@ -108,9 +108,13 @@ class Protocol(Model):
         """Return whether the protocol defines ``is_final``."""
         return cls.is_final is not Protocol.is_final
 
-    def declared_timing(self) -> Timing | None:
-        """Return the time bounds in ``timing``. A parameter or method of that name is the model's own affair."""
-        return self.timing if isinstance(self.timing, Timing) else None
+    def declared_timing(self, *, has_durations: bool = False) -> Timing | None:
+        """Return the time bounds in ``timing``. A parameter or method of that name is the model's own affair.
+
+        A model whose timers have ``after=`` always has time bounds; ``has_durations`` says so.
+        """
+        declared = self.timing if isinstance(self.timing, Timing) else None
+        return with_default_delay(declared or Timing()) if has_durations else declared
 
     def state_constraint(self, world: World) -> bool:
         """Return whether a world lies within the model's bounds, such as the number of terms or retries.

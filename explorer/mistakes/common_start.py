@@ -8,6 +8,7 @@ from everyway.explorer.engine import Explored
 from everyway.language.action import Kind
 from everyway.language.finding import Finding
 from everyway.language.semantics.timeouts.due_timeouts import timer_of
+from everyway.language.world import Timer
 
 COMMON_START = Finding(
     "timers-start-together",
@@ -24,7 +25,8 @@ def common_start(search: Explored) -> Iterator[Finding]:
     if clocks.system.has_durations:
         return
     first = {timer for world in clocks.system.initial() for timer in clocks.running(world)}
-    fired, restarted = set(), set()
+    fired: set[Timer] = set()
+    restarted: set[Timer] = set()
     for before, action, after in steps if len({timer.node for timer in first}) > 1 else ():
         if action.kind is Kind.TIMEOUT:
             fired.add(timer_of(action))

@@ -80,7 +80,7 @@ class Timers:
             return True
         handler = self._bounds.handler(timer.node, timer.handler)
         if handler.trigger.since is not None:
-            return handler.since(before[timer.node]) != handler.since(after[timer.node])
+            return bool(handler.since(before[timer.node]) != handler.since(after[timer.node]))
         if handler.ends_calls:
             return is_own and any(
                 sent.call is Call.REQUEST and sent.to == timer.callee for sent in action.sent

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from attrs import frozen
 
-from everyway.language import Network, Protocol, Timeouts
+from everyway.language import Network, Protocol, System, Timeouts
 from everyway.language.faults import FAULTS
 
 COVERED = ("losses", "duplicates", "crashes", "restarts", "partitions", "cuts", "premature", "suspicions")
@@ -32,7 +32,7 @@ class Coverage:
                 for kind, most in assumption.at_most:
                     limits[kind] = min(most, limits.get(kind, most))
         networks = frozenset(map(Network, (protocol.network, *protocol.links.values())))
-        return cls(tuple(limits.items()), networks, Timeouts(protocol.timeouts))
+        return cls(tuple(limits.items()), networks, System(protocol).timeouts)
 
     def has(self, kind: str) -> bool:
         """Return whether any number of faults of a kind is covered."""

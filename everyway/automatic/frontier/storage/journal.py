@@ -301,7 +301,7 @@ class Journal:
         first = self.check.system
         if not isinstance(first, System):
             return model
-        return System(model, timeouts=first.timeouts, network=first.network, copies=first.copies)
+        return System(model, timeouts=first.timeouts_argument, network=first.network, copies=first.copies)
 
     def _compare_results(self, *, is_upgraded: bool) -> None:
         """Run some stored checks again, and raise an error if they end differently."""
