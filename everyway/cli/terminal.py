@@ -29,6 +29,8 @@ MAX_WIDTH = 120
 _MIN_TEXT_WIDTH = 24
 _UNBREAKABLE = re.compile(r"(?:^|(?<=:) )(?:everyway (?:check|resume)|pipx?|uv) .*| *(?:`[^`]*`|[^ ])+")
 """A command that ends its line, or a word with the spaces before it. Text in backticks counts as one word."""
+_SPACE_BEFORE_UNIT = re.compile(r"(?<=\d) (?=(?:[mµun]?s|min|h)\b)")
+_GLUE = "\N{NARROW NO-BREAK SPACE}"
 
 _results: TextIO | None = None
 _warnings: list[str] = []
@@ -226,10 +228,11 @@ def say(
             return
         lead = ""
     room = max(console.width - column, _MIN_TEXT_WIDTH)
+    words = _SPACE_BEFORE_UNIT.sub(_GLUE, words)
     for number, line in enumerate(textwrap.wrap(words, room, break_on_hyphens=False) or [""]):
         text = Text(no_wrap=True, overflow="ellipsis", end="\n")
         text.append(
             lead.ljust(column) if number == 0 else " " * column, style=lead_style if number == 0 else ""
         )
-        text.append(line, style=style)
+        text.append(line.replace(_GLUE, " "), style=style)
         console.print(text)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from fractions import Fraction
 
 from attrs import frozen
@@ -28,9 +28,10 @@ class Interval:
         return Interval(self.low * (1 - drift), None if self.high is None else self.high * (1 + drift))
 
     def __str__(self) -> str:
+        ends = [self.low, *([] if self.high is None else [self.high])]
+        unit = _whole_long_unit(ends) or fitting_unit(ends)
         if self.low == self.high:
-            return format_time(self.low)
-        unit = fitting_unit([self.low, *([] if self.high is None else [self.high])])
+            return format_time(self.low, unit)
         if self.high is None:
             return f"at least {format_time(self.low, unit)}" if self.low else "any time"
         return f"{_digits(self.low, unit)}..{format_time(self.high, unit)}"
@@ -90,6 +91,15 @@ def fitting_unit(times: Iterable[Fraction]) -> str:
     if not most:
         return "ms"
     return next((unit for unit in ("s", "ms", "us", "ns") if most >= SECONDS_PER_UNIT[unit]), "ns")
+
+
+def _whole_long_unit(times: Sequence[Fraction]) -> str | None:
+    """Return "h" or "min" if all times are whole in that unit, and one is two or more."""
+    for unit in ("h", "min"):
+        counts = [time / SECONDS_PER_UNIT[unit] for time in times]
+        if max(counts) > 1 and all(count.denominator == 1 for count in counts):
+            return unit
+    return None
 
 
 def format_time(time: Fraction, unit: str | None = None) -> str:

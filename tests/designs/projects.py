@@ -102,7 +102,8 @@ def _final_class(design, case):
     """Return the source of the class ``Design``, which the routes check."""
     parts = ["import everyway"]
     if case.change == "heartbeat":
-        parts.append(HEARTBEAT_CLASSES)
+        duration = '(after="60s")' if "after=" in design.model_source else ""
+        parts.append(HEARTBEAT_CLASSES.replace("@everyway.timeout", f"@everyway.timeout{duration}"))
     parts.append(f'class Design({case.version}):\n    """The design under test."""')
     if design.node_names:
         budgets = dict.fromkeys(DEFAULT_FAULTS, 0) | design.faults

@@ -248,7 +248,8 @@ class IntegerTime:
 
     def sees_write(self, timer: TimerId, awaited: set[str], action: Action) -> bool:
         written = {entry.variable for entry in action.writes}
-        return action.node in awaited - {timer.node} and bool(written & self.spec(timer).variables)
+        is_awaited = not awaited or action.node in awaited
+        return is_awaited and action.node != timer.node and bool(written & self.spec(timer).variables)
 
     def awaits_another(self, before: set[str], after: set[str]) -> bool:
         return bool(after - before)
@@ -299,7 +300,10 @@ class IntegerTime:
         return closure(goal, sources.__getitem__)
 
     # Fair loops. A loop is a strongly connected set of states, and a run that takes every edge within it forever.
-    # Fault budgets are finite, so no loop contains a fault.
+    # A run has finitely many faults, so no loop contains one.
+
+    def repeatable_edges(self, number: int) -> list[Edge]:
+        return [edge for edge in self.edges[number] if not (edge.action and edge.action.is_fault)]
 
     def fair_loops(self, states: set[int]) -> list[set[int]]:
         """Return the maximal loops within some states that are counterexamples to liveness."""
@@ -329,7 +333,9 @@ class IntegerTime:
 
     def loops_with_fair_steps(self, states: set[int]) -> Iterator[set[int]]:
         """Yield the maximal loops that are fair to all steps other than timeouts."""
-        for loop in components(states, lambda number: [edge.target for edge in self.edges[number]]):
+        for loop in components(
+            states, lambda number: [edge.target for edge in self.repeatable_edges(number)]
+        ):
             enabled = {number: self.fairness_classes(self.edges[number]) for number in loop}
             neglected = set().union(*enabled.values()) - self.fairness_classes(self.edges_within(loop))
             strong = {one for one in neglected if one[0] == "strong"}
@@ -365,7 +371,7 @@ class IntegerTime:
         return None
 
     def edges_within(self, loop: set[int]) -> list[Edge]:
-        return [edge for number in loop for edge in self.edges[number] if edge.target in loop]
+        return [edge for number in loop for edge in self.repeatable_edges(number) if edge.target in loop]
 
     @cached_property
     def deliveries_can_stop_time(self) -> bool:

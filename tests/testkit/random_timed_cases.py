@@ -278,7 +278,7 @@ class _Generator:
         options: list[dict[str, int | str]] = [{}, {}, {}, {"crashes": "1:B"}]
         options += [{"crashes": one, "restarts": 1}, {"wipes": "1:A"}] * 2
         if any(one.trigger[0].isupper() for one in self.handlers):
-            options += [{"losses": 1}, {"losses": self.pick(1, 2)}, {"partitions": "1:B"}]
+            options += [{"losses": 1}, {"losses": self.pick(2, "any")}, {"partitions": "1:B"}]
             options.append(self.pick({"partitions": "1:B"}, {"duplicates": 1}, {"cuts": "1:B"}))
         faults = self.pick(*options)
         if "crashes" in faults and self.chance(0.3):

@@ -99,9 +99,8 @@ def reason_to_leave_undecided(oracle: IntegerTime, promise: PromiseSpec, verdict
     """Return why the checker need not decide a promise; empty if it must."""
     if oracle.withholds_copies and verdict.unconfirmed is not None:
         return "(a copy was withheld)"
-    if promise.kind in ("always", "possible"):
-        return ""
-    if oracle.deliveries_can_stop_time and oracle.holds(promise):
+    has_run = oracle.holds(promise) == (promise.kind == "possible")
+    if oracle.case.has_durations and oracle.deliveries_can_stop_time and not has_run:
         return "(deliveries can stop time)"
     return "(zones may mix traps with other states)" if promise.kind == "recoverable" else ""
 

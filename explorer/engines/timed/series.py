@@ -40,9 +40,8 @@ class SearchSeries:
         self._allowance = allowance
         is_possible = not obstacle_to_progress(check.system)
         self._progress = [prop for prop in check.properties if is_possible and prop.kind not in DECIDED]
-        self._simulates = (
-            simulates and not self._progress
-        )  # a simulated zone may have a trap that no other has
+        # A simulated zone may have a trap that no other has.
+        self._simulates = simulates and not self._progress
         self._searches: list[TimedSearch] = []
 
     def decide(self) -> TimedSearch:
@@ -101,12 +100,7 @@ class SearchSeries:
             if temporal:
                 loops = self.run(partial(kind, reached=main), temporal)
                 main.adopted |= {verdict.property: verdict for verdict in loops.verdicts()}
-                temporal = [
-                    prop
-                    for prop in temporal
-                    if main.adopted[prop].outcome is Outcome.UNKNOWN
-                    and not main.adopted[prop].rests_on_boundary
-                ]
+                temporal = [prop for prop in temporal if _is_open(main.adopted[prop])]
         for prop in self._progress:
             if prop.kind is PropertyKind.RECOVERABLE:
                 traps = self.run(partial(TimedTrapSearch, reached=main), [prop], stop_when_decided=True)

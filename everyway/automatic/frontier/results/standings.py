@@ -81,9 +81,7 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         unreached,
         _sizes(evidence, extent, prop),
         evidence.relies_on_restarts(prop.name),
-        evidence.doubts.reasons(evidence.space.default).get(prop.name, "")
-        if outcome is Outcome.UNKNOWN
-        else "",
+        _why_open(evidence, prop.name) if outcome is Outcome.UNKNOWN else "",
         boundary_note="" if weakest is None else weakest.why,
         waits=Waits.ENDED if weakest is None else weakest.waits,
         early_heal=None if weakest is None else weakest.early_heal,
@@ -92,6 +90,12 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         wider=_wider_bound(evidence, extent, prop.name),
         further_stall=_further_stall(evidence, prop.name) if outcome is Outcome.VIOLATED else None,
     )
+
+
+def _why_open(evidence: Evidence, name: str) -> str:
+    """Return why the check without faults has left a promise undecided; empty if it has only met a limit."""
+    default = evidence.space.default
+    return evidence.doubts.reasons(default).get(name) or evidence.timed_obstacles.get((name, default), "")
 
 
 def _doubts(evidence: Evidence, prop: Property) -> tuple[tuple[Combination, str], ...]:

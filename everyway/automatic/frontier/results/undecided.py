@@ -34,6 +34,9 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
         return str(evidence.refusals[config]).removeprefix("partitions: ")
     for reason in evidence.doubts.reasons(config).values():
         return reason
+    for name in open_promises(evidence, config):
+        if obstacle := evidence.timed_obstacles.get((name, config)):
+            return obstacle
     if climb.ended_by is Ending.BUG:
         return "the search ended soon after the bug"
     return _limit_reached(climb, config) + _smaller_instance(evidence, config)

@@ -1,0 +1,54 @@
+"""Checks convex hulls against exact zones, on random timed protocols with hulls forced on."""
+
+from unittest import mock
+
+from hypothesis import assume
+from hypothesis import strategies as st
+from testkit.random_cases import tried
+from testkit.random_timed_cases import random_case, random_liveness_case
+
+from everyway import Limits, Outcome, check
+from everyway.explorer import Check
+from everyway.explorer.engines.timed import series
+from everyway.explorer.engines.timed.hulls import HullSearch
+from everyway.explorer.engines.timed.search import TimedSearch
+
+SEEDS = st.integers(0, 1_000_000)
+LIMITS = Limits(max_states=1_000)
+
+
+def outcomes(case, min_zones):
+    """Return the outcome of each promise if hulls are tried from that many zones on. Each run is replayed."""
+    with mock.patch.multiple(series, MIN_ZONES=min_zones, ZONES_PER_WORLD=0):
+        report = check(case.model, limits=LIMITS, **case.options)
+    assume(report.is_complete)
+    for verdict in report.verdicts:
+        if verdict.outcome is Outcome.VIOLATED and verdict.path is not None:
+            report.trace(verdict)
+    return {verdict.property.name: verdict.outcome for verdict in report.verdicts}
+
+
+@tried(6, 200, seed=SEEDS)
+def test_a_hull_includes_every_exact_zone_of_its_location(seed):
+    case = random_case(seed)
+    prepared = Check.of(case.model, [], **case.options)
+    exact = TimedSearch(prepared.system, prepared.timing, limits=LIMITS).run()
+    hulls = HullSearch(prepared.system, prepared.timing, limits=LIMITS, graph=exact.graph).run()
+    assume(hulls.is_complete)
+    for location, zones in exact.passed.items():
+        [hull] = hulls.passed[location]
+        assert all(zone.is_within(hull) for zone in zones), str(case)
+
+
+@tried(6, 200, seed=SEEDS)
+def test_hulls_change_no_verdict_on_safety_or_goals(seed):
+    case = random_case(seed)
+    assert outcomes(case, min_zones=0) == outcomes(case, min_zones=LIMITS.max_states), str(case)
+
+
+@tried(4, 200, seed=SEEDS)
+def test_hulls_contradict_no_verdict_on_progress(seed):
+    case = random_liveness_case(seed)
+    exact = outcomes(case, min_zones=LIMITS.max_states)
+    for name, outcome in outcomes(case, min_zones=0).items():
+        assert outcome is exact[name] or Outcome.UNKNOWN in (outcome, exact[name]), f"{name}\n{case}"
