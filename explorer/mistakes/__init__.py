@@ -7,5 +7,5 @@
 - ``satisfied_by_fault.py``: liveness promises that a fault satisfies by itself.
 - ``excuses.py``: what the library's promises do not require under the faults of a check.
 - ``awaited_choices.py``: the choices that late timeouts wait for. ``reset_timers.py``: what keeps resetting them.
-- ``timer_order.py``: the order of timers on which a verdict rests.
+- ``timer_order.py``: the order of timers on which a verdict rests. ``common_start.py``: timers assumed to be in phase.
 """

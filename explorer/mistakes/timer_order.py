@@ -16,6 +16,7 @@ from everyway.explorer.verdict import Verdict, Visit
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Kind
 from everyway.language.finding import Finding
+from everyway.language.handler import states_durations
 from everyway.language.semantics.runs import similarity, steps_for, steps_like
 from everyway.language.semantics.timeouts.due_timeouts import timer_of
 from everyway.language.semantics.timeouts.timeout_steps import reset_by, running_timeouts
@@ -30,9 +31,10 @@ from .reset_timers import cycles_of
 TIMER_ORDER = "timer-order"
 MAX_LINES = 2
 REMEDY = '; give the timers durations, as in @timeout(after="5s")'
+IGNORED = "; late timeouts ignore the durations"
 
 
-def select_timer_orders(findings: Sequence[Finding]) -> list[Finding]:
+def select_timer_orders(findings: Sequence[Finding], system: object = None) -> list[Finding]:
     """Return the findings with at most ``MAX_LINES`` about the order of timers, of which the last has the remedy."""
     by_timer: dict[str, Finding] = {}
     for finding in findings:
@@ -40,7 +42,8 @@ def select_timer_orders(findings: Sequence[Finding]) -> list[Finding]:
             by_timer.setdefault(finding.subject, finding)
     lines = list(by_timer.values())
     if lines:
-        lines[-1] = evolve(lines[-1], text=lines[-1].text + REMEDY)
+        has_durations = isinstance(system, System) and states_durations(system.start.values())
+        lines[-1] = evolve(lines[-1], text=lines[-1].text + (IGNORED if has_durations else REMEDY))
     return [finding for finding in findings if finding.code != TIMER_ORDER] + lines
 
 

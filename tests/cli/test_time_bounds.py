@@ -39,7 +39,7 @@ def test_promises_that_zones_do_not_decide_stay_unknown(everyway) -> None:
         "check", "3pc", "--variant", "as-noted", "--delay", "1..10ms", "--timeout-of", "participant=30ms"
     )
     assert result.exit_code == 3
-    assert "non-blocking: undecided: time bounds decide promises about states" in result.stdout
+    assert "non-blocking: undecided: time bounds decide progress only if the timers" in result.stdout
 
 
 @pytest.mark.slow
@@ -65,7 +65,7 @@ def test_times_are_in_the_json(everyway) -> None:
     ("options", "expected"),
     [
         (["--delay", "10..1ms"], "--delay ends before it begins: 10..1ms."),
-        (["--delay", "1..10"], "--delay needs a unit, s, ms or us, as in 1..10ms."),
+        (["--delay", "1..10"], "--delay needs a unit, such as ms, s or min, as in 1..10ms."),
         (["--delay", "soon"], "--delay needs a time such as 10ms, or two such as 1..10ms, not 'soon'."),
         (["--delay", "3weeks"], "--delay has an unknown unit 'weeks'."),
         (["--delay", "1ms", "--delay", "2ms"], "--delay is given twice for all messages: 1 ms and 2 ms."),

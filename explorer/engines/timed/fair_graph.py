@@ -16,7 +16,7 @@ from attrs import evolve
 
 from everyway.explorer.liveness.cycles import cycle_candidates, fair_component
 from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
-from everyway.explorer.liveness.lasso import Lasso, lasso_of
+from everyway.explorer.liveness.lasso import Lasso, lassos_of
 from everyway.explorer.liveness.product import Product
 from everyway.invariants.machinery.automaton import automaton_of
 from everyway.invariants.machinery.property import Property
@@ -100,7 +100,7 @@ class FairGraph:
     def find_lasso(self, prop: Property) -> Lasso | None:
         """Return a fair path that violates a temporal property, if there is one."""
         component = fair_component(self._product(prop), has_faults=True)
-        return None if component is None else lasso_of(component)
+        return None if component is None else next(lassos_of(component))
 
     def suspects(self, prop: Property) -> set[Location]:
         """Return locations among which each fair run that violates a temporal property ends up."""

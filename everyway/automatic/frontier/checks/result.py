@@ -17,7 +17,7 @@ from everyway.explorer.engine import Explored
 from everyway.explorer.growth.parts import GrowingPart, Growth
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED, constraint_assumptions
 from everyway.explorer.safeguards.copies import needs_copies
-from everyway.explorer.verdict import Outcome, Path, Verdict
+from everyway.explorer.verdict import Outcome, Path, UndecidedBy, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.faults import FAULTS
@@ -46,12 +46,19 @@ def _portable(verdict: Verdict) -> Verdict:
     return evolve(verdict, property=prop, path=path, trapped=frozenset(), unconfirmed=unconfirmed)
 
 
+def _is_informative(verdict: Verdict) -> bool:
+    return bool(verdict.outcome is not Outcome.UNKNOWN or verdict.rests_on_boundary or verdict.unconfirmed)
+
+
 def _informative(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
-    return tuple(
-        _portable(verdict)
-        for verdict in verdicts
-        if verdict.outcome is not Outcome.UNKNOWN or verdict.rests_on_boundary or verdict.unconfirmed
-    )
+    return tuple(map(_portable, filter(_is_informative, verdicts)))
+
+
+def _obstacles(check: Check, decision: Decision[Explored]) -> dict[str, str]:
+    if not (isinstance(check.system, System) and check.system.has_durations):
+        return {}
+    undecided = (verdict for verdict in decision.verdicts if not _is_informative(verdict))
+    return {one.property.name: one.why for one in undecided if one.undecided_by is not UndecidedBy.LIMIT}
 
 
 def _count_faults(path: Path) -> dict[str, int]:
@@ -94,6 +101,8 @@ class CheckResult:
     """The part of the state that grew steadily until the search gave up."""
     largest_sizes: Mapping[str, float] = field(factory=dict, eq=False, kw_only=True)
     """How far each part of the state has grown in a probe that found no endless one."""
+    obstacles: Mapping[str, str] = field(factory=dict, eq=False, kw_only=True)
+    """Why a complete search with durations has left a promise undecided, by its name, unless a limit is the reason."""
     lacks_dead_messages: bool = field(default=False, eq=False)
     """Whether a complete search that removes dead messages has found none."""
     lacks_symmetry: bool = field(default=False, eq=False)
@@ -191,6 +200,7 @@ class CheckResult:
             stuck_call=search.time_limit.stuck_call,
             difference=audited.difference,
             irreducible=frozenset(prop.name for prop in check.properties if search.obstacle_to(prop)),
+            obstacles=_obstacles(check, decision) if search.is_complete else {},
             witness_faults={
                 verdict.property.name: _count_faults(verdict.path)
                 for verdict in decision.verdicts

@@ -15,7 +15,7 @@ from everyway.automatic.frontier.space.configurations import (
 )
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.resolvers.implicit import is_implicit
-from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict
+from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Faults
 
@@ -47,6 +47,8 @@ def add_result(
     _add_reads(evidence, result.parts_read)
     rises = rises if result.is_pruned else UNBOUNDED
     added = [_add_verdict(evidence, config, verdict, result, rises) for verdict in result.verdicts]
+    for name, why in result.obstacles.items():
+        evidence.timed_obstacles[name, config] = why
     for name, counts in result.witness_faults.items():
         evidence.witness_faults[name, config] = counts
     if not result.is_from_reduced_search:
@@ -79,9 +81,6 @@ def _add_verdict(
         )
     else:
         evidence.doubts.add(verdict, *evidence.space.split_copies(config), rises=rises)
-        is_obstacle = verdict.undecided_by is not UndecidedBy.LIMIT and not verdict.rests_on_boundary
-        if evidence.is_timed and result.is_complete and is_obstacle:
-            evidence.timed_obstacles[name, config] = verdict.why
     _add_extent(evidence, config, verdict, rises)
     _withdraw_bounded_passes(evidence, name)
     return is_news

@@ -14,14 +14,14 @@ from everyway.explorer.growth.parts import GrowingPart, Growth
 from everyway.explorer.verdict import EarlyHeal, Outcome, Unconfirmed, UndecidedBy, Verdict, Waits
 from everyway.language.semantics.bound import Bound
 
-_OMITTED_FIELDS = ("verdicts", "inputs", "stuck_call", "cpu_seconds", "difference")
+_OMITTED_FIELDS = ("verdicts", "inputs", "stuck_call", "cpu_seconds", "difference", "obstacles")
 
 
 def is_storable(result: CheckResult) -> bool:
     """Return whether a line can hold all that a result says. A check with a violation must run again."""
     found = (verdict.unconfirmed.verdict if verdict.unconfirmed else verdict for verdict in result.verdicts)
     has_violation = any(verdict.outcome is Outcome.VIOLATED for verdict in found)
-    return not (has_violation or result.difference or isinstance(result, AttemptResult))
+    return not (has_violation or result.difference or result.obstacles or isinstance(result, AttemptResult))
 
 
 def to_stored(result: CheckResult) -> dict[str, Any]:

@@ -1,0 +1,187 @@
+"""What the commands print for a model whose timers have durations."""
+
+import json
+import runpy
+
+import pytest
+
+from everyway.testing import CounterexampleFound
+
+SESSION = """
+from attrs import frozen
+
+from everyway import *
+
+
+class Beat(Message): ...
+
+
+class Ack(Message): ...
+
+
+@frozen
+class Member(Node):
+    @timeout(after="3s")
+    def beat(self):
+        return self.send("C", Beat())
+
+    @on(Ack)
+    def ignore(self):
+        return self.stay()
+
+
+@frozen
+class Coordinator(Node):
+    can_crash = False
+    is_open: bool = durable(True)
+
+    @on(Beat)
+    def note(self, _, sender):
+        return self.stay()
+
+    @timeout(after="45s", awaiting=lambda node: "A")
+    def evict(self):
+        if self.is_open:
+            return self.become(is_open=False)
+
+
+@always
+def session_stays(world):
+    return world["C"].is_open or not world.is_up("A")
+
+
+class Session(Protocol):
+    def nodes(self):
+        return {"A": Member(), "C": Coordinator()}
+
+    def promises(self):
+        return [session_stays]
+"""
+
+
+@pytest.fixture
+def session(tmp_path):
+    """Returns a function that saves the model, with some text replaced."""
+
+    def save(*replacements):
+        source = SESSION
+        for old, new in replacements:
+            assert old in source
+            source = source.replace(old, new)
+        path = tmp_path / "session.py"
+        path.write_text(source, encoding="utf-8")
+        return path
+
+    return save
+
+
+def text(result):
+    return " ".join(result.stdout.split())
+
+
+def test_a_pass_states_the_durations_and_what_they_assume(everyway, session):
+    result = everyway("check", session(('"45s"', '"10min"')), "--losses", 2)
+    assert result.exit_code == 0
+    assert "losses ≤ 2; timers: beat 3 s, evict 10 min" in text(result)
+    assert "messages take no time and clocks do not drift (see --delay, --drift)" in text(result)
+    assert "no process pauses (--timeouts early allows pauses)" in text(result)
+    assert "renews each deadline" not in text(result)
+
+
+def test_a_pass_under_restarts_says_that_they_renew_deadlines(everyway, session):
+    model = session(("can_crash = False", "can_crash = True"))
+    result = everyway("check", model, "--crashes", "1:C", "--restarts", 1)
+    assert result.exit_code == 0
+    assert "a restart renews each deadline of its node" in text(result)
+
+
+def test_equal_rounds_are_folded_unless_verbose(everyway, session):
+    folded = text(everyway("check", session(), "--losses", 14))
+    assert "steps 1 to 2 repeat 13 more times, for 39 s" in folded
+    assert folded.count("loses beat") == 1
+    assert "early" not in folded
+    assert text(everyway("check", session(), "--losses", 14, "-v")).count("loses beat") == 14
+
+
+def test_a_run_says_that_a_mere_reply_is_no_sign_of_life(everyway, session):
+    model = session(
+        ("sender):\n        return self.stay()", "sender):\n        return self.send(sender, Ack())")
+    )
+    result = everyway("check", model, "--crashes", 0)
+    assert result.exit_code == 1
+    assert "a mere reply to beat from A" in text(result)
+
+
+def test_a_run_says_when_a_timer_began_before_it(everyway, session):
+    result = everyway("check", session((', awaiting=lambda node: "A"', "")), "--crashes", 0)
+    assert "evict (its 45 s began before the run)" in text(result)
+
+
+def test_late_timeouts_do_not_ask_for_durations_that_the_model_has(everyway, session):
+    result = everyway("check", session(), "--losses", 1, "--timeouts", "late")
+    assert "evict outlasts any number of lost heartbeats; late timeouts ignore the durations" in text(result)
+
+
+@pytest.mark.slow
+def test_the_automatic_search_finds_the_border_of_losses(everyway, session):
+    result = everyway("check", session(), "--quick")
+    assert result.exit_code == 1
+    assert "✗ session stays fails at 14" in text(result)
+
+
+@pytest.mark.slow
+def test_the_automatic_search_says_why_time_stops(everyway, session):
+    model = session(
+        ("ignore(self):\n        return self.stay()", 'ignore(self):\n        return self.send("C", Beat())'),
+        ("sender):\n        return self.stay()", "sender):\n        return self.send(sender, Ack())"),
+        ('return world["C"].is_open or not world.is_up("A")', 'return world["C"].is_open in (True, False)'),
+    )
+    result = everyway("check", model, "--quick", "--max-work", 1)
+    assert "can repeat forever in no time" in text(result)
+    assert "--copies" not in text(result)
+
+
+def test_the_json_has_the_times(everyway, session):
+    report = json.loads(everyway("check", session(), "--losses", 14, "--json").stdout)
+    assert report["verdicts"][0]["outcome"] == "violated"
+    assert report["verdicts"][0]["trace"]["steps"][-1]["time"] == 45
+
+
+def test_a_written_test_fails_until_the_duration_is_long_enough(everyway, session, tmp_path):
+    written = tmp_path / "test_session.py"
+    everyway("check", session(), "--losses", 14, "--as-test", written)
+    [test] = [value for name, value in runpy.run_path(str(written)).items() if name.startswith("test_")]
+    with pytest.raises(CounterexampleFound, match="session stays"):
+        test()
+
+
+@pytest.mark.slow
+def test_a_border_in_one_unknown_is_a_duration(everyway, session):
+    result = everyway(
+        "timing",
+        session(),
+        "-p",
+        "session-stays",
+        "--losses",
+        2,
+        "--delay",
+        "0..200ms",
+        "--timeout-of",
+        "member=3s",
+    )
+    assert "coordinator > 9.2 s" in text(result)
+
+
+@pytest.mark.parametrize("command", ["simulate", "symbolic"])
+def test_a_command_without_clocks_asks_for_a_mode_of_timeouts(everyway, session, command):
+    assert "--timeouts" in everyway.complaint(command, session())
+
+
+def test_a_pass_without_durations_says_that_periodic_timers_start_together(everyway, session):
+    model = session(
+        ('(after="3s")', ""), ('after="45s", ', ""), ('{"A": Member(),', '{"A": Member(), "B": Member(),')
+    )
+    bounds = ["--delay", "0s", "--timeout-of", "member=3s", "--timeout-of", "C=45s"]
+    result = everyway("check", model, "--crashes", 0, *bounds)
+    assert result.exit_code == 0
+    assert "all timers start together" in text(result)
