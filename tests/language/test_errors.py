@@ -240,10 +240,10 @@ def test_a_handler_decorator_above_a_property_is_refused():
 @pytest.mark.parametrize("duration", [5, 0, 0.5, "5s"])
 def test_a_timeout_with_a_duration_says_where_durations_go(duration):
     with pytest.raises(
-        ModelError, match=rf"@timeout does not take the argument {duration!r}.*\n.*--timeout-of"
+        ModelError, match=rf'@timeout does not take the argument {duration!r}.*\n.*after="5s"'
     ):
         timeout(duration)
-    with pytest.raises(ModelError, match=r"but not seconds=\.\n.*--timeout-of"):
+    with pytest.raises(ModelError, match=r'but not seconds=\.\n.*after="5s"'):
         timeout(seconds=duration)
 
 

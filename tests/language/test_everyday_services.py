@@ -222,7 +222,7 @@ def test_a_poll_through_two_proxies_needs_no_counter(poller, options):
 
 def test_a_step_shows_that_it_withheld_a_copy():
     report = check(service(Proxy(), Merging, a=Client(SWITCH)), no_gap, network="fifo")
-    [step] = [step for step in report.trace(report["no gap"]).steps if "withheld" in step.story]
+    [step] = [step for step in report.trace(report["no gap"]).steps if "not resent" in step.story]
     assert (step.text, step.note) == (
         "in receives put on from a: forward",
         "not resent: a copy is still in flight",
