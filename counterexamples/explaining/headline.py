@@ -47,13 +47,14 @@ def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], compa
 
 
 def describe_needed_faults(trace: Trace) -> str:
-    """Return ``Trace.needed_faults``. Faults are only counted if they are many, or if a loop has prevented a test."""
+    """Return ``Trace.needed_faults``. Faults are only counted if they are many, or if a loop or time prevents a test."""
     faults = [step for step in trace.steps if step.is_fault]
     if is_named := _NAMED_OUTAGE.search(trace.sentence):
         faults = [step for step in faults if not (step.crashed or step.kind.effects.changes_links)]
     tested = {cause.step: cause.text.removesuffix(cause.effect) for cause in trace.root_causes}
     texts = [tested[step.number] for step in faults if step.number in tested]
-    if trace.lifelines and (len(texts) > _MAX_NAMED_FAULTS or (trace.is_stuck and len(texts) < len(faults))):
+    is_untestable = trace.is_stuck or any(step.time is not None for step in faults)
+    if trace.lifelines and (len(texts) > _MAX_NAMED_FAULTS or (is_untestable and len(texts) < len(faults))):
         counts = Counter(kind for step in faults for kind in FAULTS.values() if kind.is_spent_by(step.action))
         texts = [counted(count, kind.singular, kind.plural) for kind, count in counts.items()]
     is_split = network_node(trace) and any(step.sides for step in without_network_node(trace).steps)

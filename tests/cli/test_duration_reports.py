@@ -103,6 +103,12 @@ def test_equal_rounds_are_folded_unless_verbose(everyway, session):
     assert text(everyway("check", session(), "--losses", 14, "-v")).count("loses beat") == 14
 
 
+def test_a_headline_names_a_partition_and_no_timeout_that_was_due(everyway, session):
+    report = text(everyway("check", session(), "--partitions", 1))
+    assert "C.is_open = False, after 1 partition" in report
+    assert "the timeout of C" not in report
+
+
 def test_a_run_says_that_a_mere_reply_is_no_sign_of_life(everyway, session):
     model = session(
         ("sender):\n        return self.stay()", "sender):\n        return self.send(sender, Ack())")
