@@ -23,5 +23,5 @@ def plain_diagram(trace: Trace, message: str = "") -> str:
     encoding = runner_encoding()
     ascii_only = not has_symbols(encoding)
     is_told = trace.sentence.rstrip(".").lower() in message.lower()
-    caption = Caption("" if is_told else trace.sentence)
+    caption = Caption("" if is_told else trace.with_faults(trace.sentence))
     return TerminalDiagram(trace, COLUMNS, ascii_only, encoding=encoding, caption=caption).as_text().rstrip()

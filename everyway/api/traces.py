@@ -7,7 +7,7 @@ from functools import partial
 
 from attrs import evolve
 
-from everyway.counterexamples.explaining.headline import summary
+from everyway.counterexamples.explaining.headline import describe_needed_faults, summary
 from everyway.counterexamples.replaying.replay import confirm_schedule, replayed
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import Round, Trace
@@ -116,6 +116,7 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
         trace,
         stall=verdict.why,
         headline=headline,
+        needed_faults=describe_needed_faults(trace),
         # It has the user's bound, and counts all steps that are drawn.
         summary=summary(check.system, continued(trace), is_shortest=False, timing=check.timing),
     )

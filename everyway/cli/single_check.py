@@ -170,7 +170,9 @@ def _print_growth(options: ReportOptions, note: GrowthNote) -> None:
     if (trace := note.run) is not None:
         from everyway.counterexamples.terminal import Caption
 
-        caption = Caption(f"{trace.property}: {trace.sentence}", is_undecided=trace.is_unconfirmed)
+        caption = Caption(
+            trace.with_faults(f"{trace.property}: {trace.sentence}"), is_undecided=trace.is_unconfirmed
+        )
         print_run(console(sys.stderr, ascii_only=options.ascii), trace, caption=caption)
     print_note(note.describe())
 
