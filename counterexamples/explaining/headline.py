@@ -47,7 +47,7 @@ def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], compa
 
 
 def describe_needed_faults(trace: Trace) -> str:
-    """Return ``Trace.needed_faults``. Faults are only counted if they are many, or if a loop or time prevents a test."""
+    """Return ``Trace.needed_faults``. Many faults are only counted, as are untested ones of a stuck or timed run."""
     faults = [step for step in trace.steps if step.is_fault]
     if is_named := _NAMED_OUTAGE.search(trace.sentence):
         faults = [step for step in faults if not (step.crashed or step.kind.effects.changes_links)]
