@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Annotated
 
 import typer
+from attrs import evolve
 from rich.console import Console
 
 from everyway.cli.command import command
@@ -34,16 +35,18 @@ from everyway.invariants.machinery.connection import connect
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import UsageError
 from everyway.language.system import System
-from everyway.language.time.timing import Bounds, Timing, has_durations
+from everyway.language.time.rules import with_default_delay
+from everyway.language.time.timing import Bounds, Timing, has_durations, with_timing
 from everyway.proofs.reports.timing_json import timing_as_json
 from everyway.proofs.timing.boundary import Sides, borders
 from everyway.proofs.timing.condition import format_cell
 from everyway.proofs.timing.inequality import Cell
-from everyway.proofs.timing.parameters import parameters_of
+from everyway.proofs.timing.parameters import Parameters, parameters_of
 from everyway.proofs.timing.region import Region, region
 from everyway.reports.exit_codes import UNKNOWN
 from everyway.support.naming import counted
 
+_UNKNOWN_TIME = "unknown"
 _MAX_PRINTED_INEQUALITIES = 4
 """In an incomplete result, cells with more inequalities than this are counted instead of printed."""
 
@@ -58,7 +61,8 @@ _MAX_PRINTED_INEQUALITIES = 4
     ],
     notes=[
         "Solves for every time that you do not give: the shortest and longest message delay (dmin and dmax), and each "
-        "role's timeout. Use `any` to leave a time unbounded instead.",
+        "role's timeout. Use `any` to leave a time unbounded instead. If the timers have after=, it solves only "
+        "for --timeout-of NAME=unknown and --delay unknown.",
         "Exit codes: 0 the answer is complete, 2 bad input, 3 part of it is undecided (a limit was reached).",
     ],
 )
@@ -117,12 +121,7 @@ def timing(
             f"'{prop.name}' is a promise of the kind '{prop.kind.value}'; time bounds apply only to promises about "
             f"states and steps."
         )
-    # The delay of all messages and the timeouts are the unknowns, so only the other declared bounds are kept.
-    declared = declared_timing(subject) or Timing()
-    kept = Timing(delays=declared.delays, drift=declared.drift)
-    given = timing_of(time, kept, is_drift_alone_fine=True) or kept
-    Bounds(system, given)  # raises UsageError for invalid bounds
-    unknown = parameters_of(system, given, is_delay_unknown=not any("=" not in words for words in time.delay))
+    unknown = _parameters(system, declared_timing(subject) or Timing(), time)
     limits = Limits(max_states=DEFAULT_MAX_STATES if max_states is None else max_states)
     found = region(system, prop, unknown, limits=limits, max_decisions=max_decisions, max_seconds=max_seconds)
     sides = list(borders(system, prop, found, limits=limits)) if found.is_complete else []
@@ -133,6 +132,26 @@ def timing(
     else:
         _print(found, sides, claim_of(prop), system, console(ascii_only=output.ascii))
     return 0 if found.is_complete and all(one.is_confirmed for one in sides) else UNKNOWN
+
+
+def _parameters(system: System, declared: Timing, time: TimeOptions) -> Parameters:
+    """Return the times to solve for: with durations those that are given as unknown, otherwise all that are open."""
+    waits: list[str] = []
+    kept = Timing(delays=declared.delays, drift=declared.drift)
+    is_delay_unknown = all("=" in words for words in time.delay)
+    if system.has_durations:
+        marked = [words for words in time.timeout_of if words.endswith(f"={_UNKNOWN_TIME}")]
+        waits = [words.partition("=")[0] for words in marked]
+        is_delay_unknown = _UNKNOWN_TIME in time.delay
+        kept = evolve(declared, delay="any") if is_delay_unknown else with_default_delay(declared)
+        time = evolve(
+            time,
+            delay=[words for words in time.delay if words != _UNKNOWN_TIME],
+            timeout_of=[words for words in time.timeout_of if words not in marked],
+        )
+    given = timing_of(time, kept, is_drift_alone_fine=True) or kept
+    Bounds(system, given)  # raises UsageError for invalid bounds
+    return parameters_of(system, given, is_delay_unknown=is_delay_unknown, waits=waits)
 
 
 def _format_cells(found: Region, cells: tuple[Cell, ...]) -> list[str]:
@@ -156,7 +175,7 @@ def _print(found: Region, sides: list[Sides], name: str, system: System, termina
 
     parameters = found.parameters
     write(str(system), "bold")
-    write(system.conditions, "dim")
+    write(with_timing(system, parameters.given).conditions, "dim")
     unknown = (
         ["dmin = shortest message delay", "dmax = longest message delay"] if parameters.has_delay else []
     )
