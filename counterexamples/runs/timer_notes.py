@@ -10,6 +10,7 @@ from everyway.language.action import Action, Kind
 from everyway.language.semantics.timeouts.due_timeouts import timer_of
 from everyway.language.time.clocks import Clocks
 from everyway.language.time.timed_system import Run
+from everyway.language.time.timing import Bounds
 from everyway.language.world import Timer
 
 
@@ -31,8 +32,21 @@ def timer_notes(clocks: Clocks, run: Run, times: Sequence[Fraction]) -> dict[int
             elif unheard and handler.trigger.since is None and not handler.ends_calls:
                 message, sender = unheard[-1].message, unheard[-1].sender
                 notes[number] = f"timeout: a mere reply to {message} from {sender} is no sign of life"
+            elif tied := [
+                other
+                for other, start in started.items()
+                if other.node in awaited - {timer.node}
+                and _is_due(bounds, other, times[number] - times[start])
+            ]:
+                notes[number] = f"timeout: {tied[0].handler} of {tied[0].node} is due at the same moment"
         started = {
             timer: started[timer] if timers.continues(timer, before, action, after) else number
             for timer in timers.running(after)
         }
     return notes
+
+
+def _is_due(bounds: Bounds, timer: Timer, age: Fraction) -> bool:
+    """Return whether a timer has reached its maximum."""
+    rule = bounds.timer_rule(timer.node, timer.handler)
+    return rule is not None and bounds.ticks(rule)[1] == age / bounds.tick

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from fractions import Fraction
 
 from attrs import frozen
@@ -29,7 +29,7 @@ class Interval:
 
     def __str__(self) -> str:
         ends = [self.low, *([] if self.high is None else [self.high])]
-        unit = _whole_long_unit(ends) or fitting_unit(ends)
+        unit = fitting_unit(ends)
         if self.low == self.high:
             return format_time(self.low, unit)
         if self.high is None:
@@ -87,19 +87,14 @@ def parse_fraction(words: str, option: str) -> Fraction:
 
 def fitting_unit(times: Iterable[Fraction]) -> str:
     """Return the unit in which these times are easiest to read."""
+    times = list(times)
     most = max(times, default=Fraction(0))
     if not most:
         return "ms"
-    return next((unit for unit in ("s", "ms", "us", "ns") if most >= SECONDS_PER_UNIT[unit]), "ns")
-
-
-def _whole_long_unit(times: Sequence[Fraction]) -> str | None:
-    """Return "h" or "min" if all times are whole in that unit, and one is two or more."""
     for unit in ("h", "min"):
-        counts = [time / SECONDS_PER_UNIT[unit] for time in times]
-        if max(counts) > 1 and all(count.denominator == 1 for count in counts):
+        if most > SECONDS_PER_UNIT[unit] and not any(time % SECONDS_PER_UNIT[unit] for time in times):
             return unit
-    return None
+    return next((unit for unit in ("s", "ms", "us", "ns") if most >= SECONDS_PER_UNIT[unit]), "ns")
 
 
 def format_time(time: Fraction, unit: str | None = None) -> str:

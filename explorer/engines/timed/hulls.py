@@ -64,7 +64,7 @@ class HullSearch(_SupersedingSearch):
     """The search over exact zones that this one replaces."""
 
     def _search(self) -> None:
-        self.statistics.engine_note = "zones were merged into convex hulls, which can only prove a promise"
+        self.statistics.engine_note = "similar timings were merged (convex hulls); this hides no violation"
         try:
             super()._search()
         except ModelError:  # only an exact search knows whether a run reaches that state
