@@ -66,7 +66,7 @@ def follow_beyond_boundary(
         return decision
     verdicts, total_work = list(decision.verdicts), 0.0
     for position, verdict in enumerate(verdicts):
-        if verdict.rests_on_boundary:
+        if verdict.rests_on_boundary and verdict.early_heal is None:  # else the zones have followed its waits
             from everyway.explorer.safeguards.stalls.examination import examine  # few checks need it
             from everyway.explorer.safeguards.stalls.goal_waits import WaitAuditError
 

@@ -7,7 +7,7 @@ and so may need a bound, in these cases:
 - A progress promise or a late timeout depends on states beyond the boundary.
 - A counterexample depends on a late timeout that the repeating run keeps waiting.
 - Duplicates have no limit, losses have no limit and there is an observer, or a ``connection`` can still break.
-- The check has time bounds or checkpoints, or runs on MPI.
+- The check has delays or checkpoints, or runs on MPI.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from everyway.language.system import System
 from everyway.language.world import World
 from everyway.support.errors import ModelError
 
-FIRST_INSPECTION_STATES = 400
+FIRST_INSPECTION_STATES, FIRST_INSPECTION_ZONES = 400, 25
 """A search is inspected at this size, and again whenever it has doubled."""
 SAMPLED_STATES = 16
 """So many states of the newest quarter are compared, to choose the run that is inspected."""
@@ -44,7 +44,7 @@ class PileUpError(Exception):
 def may_pile_up(check: Check) -> bool:
     """Return whether a check may be infinite, but finite with a cap on undeliverable messages."""
     system = check.system
-    if not isinstance(system, System) or check.timing is not None or check.limits.max_depth is not None:
+    if not isinstance(system, System) or system.ages_messages or check.limits.max_depth is not None:
         return False
     has_copies = system.networks != {Network.SET}
     return bool(system.faults.crashes) and has_copies and not system.faults.duplicates.is_unlimited
@@ -63,7 +63,8 @@ class PileUpWatch:
     ) -> None:
         """Inspect the run to a new state with many copies, if the search has grown enough since the last time."""
         self._inspected_states = min(self._inspected_states, states)  # a search may start over
-        if states < max(FIRST_INSPECTION_STATES, 2 * self._inspected_states):
+        first = FIRST_INSPECTION_ZONES if self._system.is_timed else FIRST_INSPECTION_STATES
+        if states < max(first, 2 * self._inspected_states):
             return
         self._inspected_states = states
         sample = range(states - 1, -1, -max(1, states // (4 * SAMPLED_STATES)))[:SAMPLED_STATES]

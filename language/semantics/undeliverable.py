@@ -33,7 +33,12 @@ def can_restart(system: SystemDefinition, left: Sequence[int], name: NodeId) -> 
 
 def relevant_copies(system: SystemDefinition, left: Sequence[int], envelope: Envelope) -> float:
     """Return how many copies of a message can affect the steps while its receiver is down; ``inf`` if all can."""
-    if envelope.call or system.is_kept(envelope) or system.is_timed or can_restart(system, left, envelope.to):
+    if (
+        envelope.call
+        or system.is_kept(envelope)
+        or system.ages_messages
+        or can_restart(system, left, envelope.to)
+    ):
         return math.inf
     losses = left[_LOSSES]
     if losses and system.network_between(*envelope.ends) is Network.CONNECTION:

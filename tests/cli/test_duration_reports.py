@@ -147,6 +147,16 @@ def test_the_automatic_search_says_why_time_stops(everyway, session):
     assert "--copies" not in text(result)
 
 
+@pytest.mark.slow
+def test_a_bound_on_a_counter_does_not_hide_the_border_of_losses(everyway, session):
+    counted = [
+        text.replace("is_odd: bool = volatile(False)", "beats: int = durable(0)")
+        for text in PINGS_WITH_A_PHASE
+    ]
+    model = session(counted, ("is_odd=not self.is_odd", "beats=self.beats + 1"))
+    assert "✗ session stays fails at 14" in text(everyway("check", model, "--quick"))
+
+
 def test_the_json_has_the_times(everyway, session):
     report = json.loads(everyway("check", session(), "--losses", 14, "--json").stdout)
     assert report["verdicts"][0]["outcome"] == "violated"
@@ -162,20 +172,48 @@ def test_a_written_test_fails_until_the_duration_is_long_enough(everyway, sessio
 
 
 @pytest.mark.slow
-def test_a_border_in_one_unknown_is_a_duration(everyway, session):
-    result = everyway(
-        "timing",
-        session(),
-        "-p",
-        "session-stays",
-        "--losses",
-        2,
-        "--delay",
-        "0..200ms",
-        "--timeout-of",
-        "member=3s",
+def test_timing_solves_for_a_duration_that_is_marked_as_unknown(everyway, session):
+    command = ["timing", session(), "-p", "session-stays", "--losses", 2, "--delay", "0..200ms"]
+    assert "evict > 9.2 s" in text(everyway(*command, "--timeout-of", "evict=unknown"))
+    assert "NAME=unknown" in everyway.complaint(*command)
+
+
+def test_a_run_names_a_tie_and_counts_in_minutes(everyway, session):
+    result = everyway("check", session(('"3s"', '"3min"')), "--losses", 1, "--timeout-of", "evict=6min")
+    assert "6 min > 3 ┃ ● C times out: evict (beat of A is due at the same moment)" in text(result)
+
+
+def test_a_timer_that_runs_but_never_expires_gets_no_notice(everyway, session):
+    assert "evict" not in text(everyway("check", session(), "--losses", 2)).partition("✓")[2]
+    never_runs = session(("if self.is_open:", "if not self.is_open:"))
+    assert "handler evict never did anything" in text(everyway("check", never_runs, "--losses", 2))
+
+
+PINGS_WITH_A_PHASE = (
+    'class Member(Node):\n    @timeout(after="3s")\n    def beat(self):\n        return self.send(',
+    'class Member(Node):\n    is_odd: bool = volatile(False)\n\n    @timeout(after="3s")\n    def beat(self):\n'
+    "        return self.become(is_odd=not self.is_odd).send(",
+)
+EVICTED_FOR_GOOD = (
+    "[session_stays]",
+    '[eventually_always(lambda w: w.is_up("C"), name="stays up"), session_stays]',
+)
+
+
+def test_messages_that_pile_up_at_a_crashed_node_leave_nothing_undecided(everyway, session):
+    model = session(PINGS_WITH_A_PHASE, EVICTED_FOR_GOOD, ("can_crash = False", "can_crash = True"))
+    report = text(everyway("check", model, "--crashes", "1:C", "--max-states", 2_000))
+    assert "✗ stays up" in report
+    assert "repeat every 6 s" in report
+    assert "✓ session stays" in report
+
+
+@pytest.mark.slow
+def test_the_automatic_search_bounds_messages_that_pile_up_behind_a_partition(everyway, session):
+    model = session(
+        PINGS_WITH_A_PHASE, ("[session_stays]", '[always(lambda w: w.is_up("C"), name="stays up")]')
     )
-    assert "coordinator > 9.2 s" in text(result)
+    assert "No bug found while messages on a link ≤" in text(everyway("check", model, "--quick"))
 
 
 @pytest.mark.parametrize("command", ["simulate", "symbolic"])

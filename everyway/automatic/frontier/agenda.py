@@ -8,7 +8,7 @@ from attrs import evolve
 
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.safeguards.copies import UnconfirmedError
-from everyway.explorer.verdict import Outcome
+from everyway.explorer.verdict import Outcome, Waits
 
 from .checks.result import AttemptResult, CheckResult
 from .checks.tasks import TaskFailure
@@ -32,6 +32,7 @@ from .knowledge.shrunk_violations import (
 )
 from .knowledge.withheld_copies import with_confirmed_goals
 from .planning.requests import Request
+from .planning.stages.bounds import FAR_RISES
 from .planning.stages.minimising import after_rounds, simplifications, single_kinds_of
 from .planning.state import CELL_WORK, PlanState
 from .space.configurations import Configuration, is_unlimited
@@ -107,6 +108,8 @@ class Agenda:
                 self._minimise(numbered, is_shrunk=not result.is_from_reduced_search)
             elif self._evidence.is_timed and self._space.is_lowered(config):
                 add_with_default_parameters(self._evidence, config, name, violation)
+        if self._ends_before_timer(request, result):
+            self.waiting.append(Request(config, CELL_WORK, rises=2 * request.rises))
         if request.is_sample and result.is_cut and self._may_remove_doubt(config):
             self.waiting.append(Request(config, CELL_WORK))
         # A check may stop soon after a violation. It runs once more, for the promises that it has left open.
@@ -117,6 +120,12 @@ class Agenda:
             self._repeated.add(request)
             self._history.started.discard(request)
             self.waiting.append(request)
+
+    def _ends_before_timer(self, request: Request, result: CheckResult) -> bool:
+        """Return whether the bound of a cell has too few rounds for a long timer, and may still be doubled."""
+        is_cell = self._evidence.has_durations and self._space.has_at_most_one_fault(request.config)
+        is_starved = any(verdict.waits is Waits.STARVED for verdict in result.verdicts)
+        return is_cell and is_starved and request.rises < FAR_RISES[-1]
 
     def _bounds_further(self, request: Request, result: CheckResult) -> bool:
         """Record what has grown in a search; return whether to repeat it, because it would now get a smaller bound."""

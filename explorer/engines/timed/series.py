@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import TypeVar
 
@@ -15,11 +16,14 @@ from everyway.explorer.control import prices
 from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.verdict import EarlyHeal, Outcome, Verdict, with_early_heal
 from everyway.invariants.machinery.fair_runs import premises_of
 from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.support.errors import ModelError
 
+from .beyond_bound import relies_on_heals, widened
 from .hulls import GuidedSearch, HullSearch
+from .location import LocationGraph
 from .loops import TailSearch, TimedLoopSearch
 from .search import DECIDED, TimedSearch, obstacle_to_progress
 from .traps import TimedTrapSearch
@@ -30,13 +34,19 @@ MIN_ZONES, ZONES_PER_WORLD = 1_000, 5
 """Hulls are tried once the first search has that many zones, plus that many for each world."""
 HULL_WORK, GUIDED_WORK = 60, 10
 """The limits of the search over hulls, and of the exact search for each promise that these leave open."""
+BEYOND_BOUND_WORK = 10
+"""The limit for following the waits of one promise."""
 
 
 class SearchSeries:
     """Runs searches that share their locations, the time limit and the allowance of a check."""
 
-    def __init__(self, check: Check, allowance: Allowance, *, simulates: bool) -> None:
+    def __init__(
+        self, check: Check, allowance: Allowance, *, simulates: bool, graph: LocationGraph | None = None
+    ) -> None:
         self._check = check
+        self._graph = graph
+        """The locations of a series that follows runs beyond the bound of another."""
         self._allowance = allowance
         is_possible = not obstacle_to_progress(check.system)
         self._progress = [prop for prop in check.properties if is_possible and prop.kind not in DECIDED]
@@ -49,9 +59,13 @@ class SearchSeries:
         main = self._search_states()
         if main.is_complete and self._check.system.has_durations:
             self._decide_progress(main)
+            for prop in self._progress if self._check.bound and self._graph is None else ():
+                if main.adopted[prop].rests_on_boundary and not self._shared_limit:
+                    self._follow_waits(main, prop)
             withhold_passes_if_time_stops(main)
         main.other_operations = sum(one.own_operations for one in self._searches if one is not main)
         main.time_limit.reason = self._interruption
+        main.statistics.seconds = time.monotonic() - self._searches[0].started
         return main
 
     def _search_states(self) -> TimedSearch:
@@ -106,10 +120,33 @@ class SearchSeries:
                 traps = self.run(partial(TimedTrapSearch, reached=main), [prop], stop_when_decided=True)
                 [main.adopted[prop]] = traps.verdicts()
 
+    def _follow_waits(self, main: TimedSearch, prop: Property) -> None:
+        """Accept a promise if all its waits end within a wider bound."""
+        check, graph = widened(self._check, prop)
+        allowance = evolve(
+            self._allowance,
+            max_work=min(self._work_left, BEYOND_BOUND_WORK),
+            spent_seconds=self._spent_seconds,
+            pile_up_watch=None,
+        )
+        series = SearchSeries(check, allowance, simulates=False, graph=graph)
+        with suppress(ModelError):  # the model need not work beyond its bound
+            [verdict] = series.decide().verdicts()
+            if verdict.outcome is Outcome.HOLDS and not verdict.rests_on_boundary:
+                heal = EarlyHeal(self._check.bound)
+                main.adopted[prop] = (
+                    with_early_heal(verdict, heal) if relies_on_heals(check, prop) else verdict
+                )
+        self._searches += series._searches
+
     def _is_fragmented(self, statistics: Statistics) -> bool:
         """Return whether the same worlds get ever more zones. Hulls do not keep track of depth."""
         is_large = statistics.states > MIN_ZONES + ZONES_PER_WORLD * statistics.worlds
         return is_large and self._check.limits.max_depth is None
+
+    @property
+    def _spent_seconds(self) -> float:
+        return self._allowance.spent_seconds + time.monotonic() - self._searches[0].started
 
     @property
     def _work_left(self) -> float:
@@ -147,7 +184,7 @@ class SearchSeries:
             stop_when_decided=stop_when_decided or check.stop_when_decided,
             simulates=self._simulates,
             max_transitions=min(max_work, self._work_left) / prices.ZONE_TRANSITION,
-            graph=earlier[0].graph if earlier else None,
+            graph=earlier[0].graph if earlier else self._graph,
         )
 
         def reason_to_stop(statistics: Statistics) -> StopReason | None:
@@ -156,9 +193,9 @@ class SearchSeries:
         own_allowance = evolve(allowance, reason_to_stop=reason_to_stop)
         search.end_when_all_violated(own_allowance, lambda search: prices.ZONE_TRANSITION * search.operations)
         search.time_limit.reason = self._interruption
+        search.pile_up_watch = None if earlier else allowance.pile_up_watch
         earlier.append(search)
-        spent_seconds = allowance.spent_seconds + time.monotonic() - earlier[0].started
-        return search.run(spent_seconds, allowance.max_states_with_violation)
+        return search.run(self._spent_seconds, allowance.max_states_with_violation)
 
 
 def _is_open(verdict: Verdict) -> bool:

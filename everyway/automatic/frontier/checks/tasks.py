@@ -216,17 +216,19 @@ def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure
                 result = _run_search(checker, task, on_progress)
             else:
                 result = _run_method(checker, task, on_progress)
-            if _needs_probe(task, result):
+            if _needs_probe(checker, task, result):
                 result = _with_probe(checker, task, result)
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
         return TaskFailure(error, isinstance(error, UndeclaredFieldError), checker is not None)
 
 
-def _needs_probe(task: Task, result: CheckResult) -> bool:
+def _needs_probe(checker: CachedChecker, task: Task, result: CheckResult) -> bool:
     """Return whether to probe after an unfinished search: the first, a long one, or one that has seen some growth."""
     if task.known_parts is None or not result.is_cut or result.broken or result.growing_parts:
         return False
+    if checker.has_durations and result.stopped_by == StopReason.MAX_WORK:
+        return result.growth is not None  # a probe ignores the clocks, so the zones must have grown too
     if result.stopped_by not in ("", StopReason.MAX_STATES):
         return False  # there is no time or memory for it
     if task.is_first:

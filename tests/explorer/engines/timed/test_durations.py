@@ -6,6 +6,7 @@ import pytest
 from attrs import frozen
 
 from everyway import (
+    Fairness,
     Message,
     ModelError,
     Node,
@@ -19,6 +20,7 @@ from everyway import (
     choice,
     durable,
     eventually,
+    leads_to,
     on,
     possible,
     recoverable,
@@ -201,6 +203,44 @@ def test_delays_and_drift_leave_progress_undecided(timing):
     [verdict] = check(group(), always_eventually(is_member), timing=timing).verdicts
     assert verdict.outcome is UNKNOWN
     assert verdict.why.endswith("check it with --delay 0 --drift 0")
+
+
+@frozen
+class CountingMember(Node):
+    beats: int = durable(0)
+
+    @timeout(after="3s")
+    def beat(self):
+        return self.become(beats=self.beats + 1).send("C", Beat())
+
+
+@pytest.mark.parametrize(("awaits_b", "expected"), [(True, HOLDS), (False, UNKNOWN)])
+def test_a_wait_that_leaves_the_bound_passes_only_if_it_ends(awaits_b, expected):
+    """After a crash of B, C evicts it within 10 s, unless it awaits A, whose heartbeats go on."""
+    model = model_of(
+        A=CountingMember(), B=Member(), C=Coordinator(members=frozenset("B" if awaits_b else "A"))
+    )
+    evicts = leads_to(lambda world: not world.is_up("B"), lambda world: not world["C"].members)
+    assert outcome(model, evicts, crashes="1:B", bound={"A.beats": 5}) is expected
+
+
+@frozen
+class TogglingMember(Node):
+    is_odd: bool = durable(False)
+
+    @timeout(after="3s")
+    def beat(self):
+        return self.become(is_odd=not self.is_odd).send("C", Beat())
+
+
+@pytest.mark.parametrize(("heals", "expected"), [("weak", HOLDS), ("none", UNKNOWN)])
+def test_a_pass_behind_a_partition_needs_fair_heals_and_says_when_they_come(heals, expected):
+    is_drained = always_eventually(lambda world: not world.in_flight())
+    model = model_of(A=TogglingMember(), C=Alarm())
+    report = check(model, is_drained, partitions=1, bound={"messages": 3}, fairness=Fairness(heals=heals))
+    assert report.verdicts[0].outcome is expected
+    heals = [one.text for one in report.assumptions if one.code == "early-heal"]
+    assert heals == (["the partition heals while messages on a link ≤ 3"] if expected is HOLDS else [])
 
 
 @frozen

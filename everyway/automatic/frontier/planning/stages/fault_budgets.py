@@ -5,11 +5,13 @@ from __future__ import annotations
 import itertools
 
 from everyway.automatic.frontier.checks.work import work_of
+from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES
 from everyway.automatic.frontier.knowledge.implications import is_held, open_promises
-from everyway.automatic.frontier.planning.requests import Batches
+from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState, explicit
 from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.time.timing import Bounds
 
 from .sizes import complete_samples
 
@@ -20,31 +22,31 @@ MAX_BORDER = 200
 def find_border_of_losses(state: PlanState) -> Batches:
     """If timers have durations, find how many losses each promise survives. That is how many retries fit in a wait."""
     space, evidence = state.space, state.evidence
+    timing = evidence.check.timing
     for axis in state.faults if evidence.has_durations else ():
-        if axis.name != "losses":
+        if axis.name != "losses" or timing is None:
             continue
         yield explicit([state.raised(axis)], state.cell_work)
         if state.raised(axis) not in evidence.complete:
             return
-        yield explicit([space.alone(axis, ANY)], state.cell_work)
+        # A bound on a counter must leave room for the longest timer. A lower one would hide the border.
+        rises = FIRST_RISES + min(Bounds(evidence.check.system, timing).most_rounds, MAX_BORDER)
+        yield [Request(space.alone(axis, ANY), state.cell_work, rises=rises)]
         tried: set[int] = set()
-        while counts := {_next_count(state, axis, name) for name in evidence.properties} - tried - {0}:
+        while counts := {_next_count(state, axis, name, rises) for name in evidence.properties} - tried - {0}:
             tried.add(min(counts))
-            yield explicit([space.alone(axis, min(counts))], state.cell_work)
+            yield [Request(space.alone(axis, min(counts)), state.cell_work, rises=rises)]
 
 
-def _next_count(state: PlanState, axis: Axis, name: str) -> int:
+def _next_count(state: PlanState, axis: Axis, name: str, rises: int) -> int:
     """Return the number of faults that narrows down a promise's border; 0 if there is nothing to narrow."""
     space, evidence = state.space, state.evidence
     counts = range(axis.usual + 1, MAX_BORDER + 1)
-    open_counts = [count for count in counts if name in open_promises(evidence, space.alone(axis, count))]
+    open_counts = [one for one in counts if name in open_promises(evidence, space.alone(axis, one), rises)]
     if not open_counts or evidence.properties[name].kind is PropertyKind.POSSIBLE:
         return 0
-    if (
-        open_counts[-1] < MAX_BORDER
-    ):  # a run has one fault more, and the shortest run rarely has needless ones
-        return open_counts[-1]
-    return min(2 * open_counts[0], MAX_BORDER)
+    # If a run has one fault more, try that number first: the shortest run rarely has needless faults.
+    return open_counts[-1] if open_counts[-1] < MAX_BORDER else min(2 * open_counts[0], MAX_BORDER)
 
 
 def remove_limits(state: PlanState) -> Batches:
