@@ -68,7 +68,9 @@ def order_in_run(system: TransitionSystem, verdict: Verdict) -> Iterator[Finding
                     or _only_sends(before, rival)
                 ):
                     continue
-                if not _is_broken_after(system, prop, [before, rival], path[at:]):
+                # The messages of the earlier timeout arrive before the later one fires.
+                rest = sorted(path[at:], key=lambda visit: visit.action.envelope not in rival.action.sent)
+                if not _is_broken_after(system, prop, [before, rival], rest):
                     text = f"fires before {rival.action.handler} of {rival.action.node}"
                     yield _assumption(fired.handler, f"{text}, which would have kept '{prop.name}'")
                     return

@@ -103,6 +103,38 @@ def test_a_timer_that_would_not_have_prevented_it_is_not_named():
     assert (report.outcome, orders(report)) == (Outcome.VIOLATED, [])
 
 
+@frozen
+class Sender(Node):
+    message: Message
+    has_sent: bool = durable(False)
+
+    @timeout
+    def fill(self):
+        if self.message == Heartbeat() and not self.has_sent:
+            return self.become(has_sent=True).send("cache", self.message)
+
+    @timeout
+    def delete(self):
+        if self.message == Ack() and not self.has_sent:
+            return self.become(has_sent=True).send("cache", self.message)
+
+
+@frozen
+class Cache(Node):
+    last: tuple = durable(())
+
+    @on(Heartbeat, Ack)
+    def note(self, message):
+        return self.become(last=(*self.last, message))
+
+
+def test_the_messages_of_the_other_timer_would_have_arrived_first():
+    model = design(reader=Sender(Heartbeat()), writer=Sender(Ack()), cache=Cache())
+    stale = never(lambda world: world["cache"].last == (Ack(), Heartbeat()), name="stale")
+    [order] = orders(check(model, stale, timeouts="staggered"))
+    assert order.startswith("delete fires before fill of reader")
+
+
 def test_an_early_timeout_assumes_no_order():
     report = check(FAILOVER, one_serves, timeouts="early")
     assert (report.outcome, orders(report)) == (Outcome.VIOLATED, [])
