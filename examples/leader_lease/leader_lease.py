@@ -6,6 +6,9 @@ how much clock drift they tolerate:
 
     everyway timing leader_lease.py --property one-leader --drift 1%
 
+With a drift of r, a lease L is unsafe against a follower's timeout W iff L(1 + r) >= W(1 - r) + dmin, provided the
+lease is long enough to be granted.
+
 Gray & Cheriton, "Leases: an efficient fault-tolerant mechanism for distributed file cache consistency" (1989).
 """
 

@@ -76,8 +76,7 @@ class Timing:
     """Time bounds for a check; each time is written as on the command line, or an ``Interval`` of seconds.
 
     Args:
-        delay: the delay of all messages, e.g. ``"1..10ms"``. By default it is any time, or no time if the timers state
-            their durations with ``after=``.
+        delay: the delay of all messages, e.g. ``"1..10ms"``. By default it is any time, or none with ``after=``.
         delays: delays by message class, by sender or receiver (a node or role), or by both, as in
             ``"coordinator:P1"``. The last match applies.
         timeouts: timeouts by role, node or class, optionally with a handler, as in ``"participant.stop_waiting"``.
