@@ -6,7 +6,7 @@ that the implementation sends, as ``(receiver, message)`` pairs with the model's
 
 - ``start(node)``: create the implementation. ``node`` is the model's node in its initial state.
 - ``receive(message, sender)``: deliver a message.
-- ``timeout(name, node)``: fire the timeout whose handler is ``name``. For a call, ``node`` did not answer.
+- ``timeout(name, node)``: fire the timeout whose handler is ``name``. ``node`` is its callee or peer, if any.
 - ``choice(name)``: take the spontaneous step whose handler is ``name``.
 - ``restart()``: crash, and restart from durable storage.
 - ``suspect(node)``: a failure detector reports that ``node`` is down.

@@ -61,12 +61,8 @@ def order_in_run(system: TransitionSystem, verdict: Verdict) -> Iterator[Finding
             for rival in (Visit(*step) for step in steps_for(system, before.state, fired)):
                 # The timers of one handler have one duration, and a clock orders those of production code.
                 is_ordered = rival.action.handler == fired.handler or fired.node in system.clocked
-                if (
-                    is_ordered
-                    or not rival.action.is_late
-                    or rival.action.crashed
-                    or _only_sends(before, rival)
-                ):
+                is_timeout = rival.action.is_late and not rival.action.crashed
+                if is_ordered or not is_timeout or _only_sends(before, rival):
                     continue
                 # The messages of the earlier timeout arrive before the later one fires.
                 rest = sorted(path[at:], key=lambda visit: visit.action.envelope not in rival.action.sent)
@@ -127,9 +123,8 @@ def _held_timers(sample: Sample, system: System, *, has_losses: bool) -> Iterato
             node, timer = first.state.id, timer_of(first.action)
             if timer not in fired or timer_of(held.action) in fired or node not in system.awaited(held):
                 continue
-            is_ttl = first.awaited == (node,) or not (
-                first.action.sent or first.action.writes or first.ends_call
-            )
+            is_silent = not (first.action.sent or first.action.writes or first.ends_call)
+            is_ttl = is_silent or first.awaited == (node,)
             runs_again = timer in [timer_of(one.action) for one in running_timeouts(system, fired[timer])]
             if is_ttl and any(sent.to == node and not sent.call for sent in held.action.sent):
                 yield _assumption(held.action.handler, f"outlasts {timer.handler} of {node}")

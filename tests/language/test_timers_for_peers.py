@@ -23,8 +23,10 @@ from everyway import (
     timeout,
 )
 from everyway.api.schedules import spell
+from everyway.conforms import play
 from everyway.counterexamples.conditions.calls import probing
-from everyway.testing import CounterexampleFound, assert_kept
+from everyway.recorded.conformance import suite_of
+from everyway.testing import CounterexampleFound, NotProved, assert_kept, assert_proved
 
 WORKERS = ("W1", "W2")
 ENGINES = pytest.mark.parametrize("engine", ["auto", "reference"])
@@ -239,3 +241,35 @@ def test_each_handler_is_probed_with_its_own_peers_and_only_a_call_is_closed():
     with probing(system) as prober:
         calls = [(call.handler, call.is_enabled) for call in prober.spontaneous(calling)]
     assert calls == [("ask", True), ("give_up", True), ("watch", True), ("watch", False)]
+
+
+def test_a_conformance_test_passes_the_peer_to_the_implementation():
+    expired = set()
+
+    class Service:
+        def start(self, node):
+            self.listed = node.listed
+
+        def state(self):
+            return {"listed": self.listed}
+
+        def receive(self, message, sender):
+            return None
+
+        def timeout(self, name, peer):
+            expired.add((name, peer))
+            self.listed -= {peer}
+
+    suite = suite_of(cluster(Monitor), "monitor")
+    for case in suite.cases:
+        play(suite, case, Service())
+    assert expired == {("expire", "W1"), ("expire", "W2")}
+
+
+@pytest.mark.slow
+def test_the_prover_does_not_ignore_these_timers():
+    pytest.importorskip("z3")
+    with pytest.raises(NotProved, match="cannot read"):
+        assert_proved(
+            cluster(Monitor), always(lambda world: len(world["monitor"].listed) <= 2, name="at most two")
+        )
