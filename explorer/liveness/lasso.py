@@ -33,13 +33,14 @@ class Lasso:
 
 def lassos_of(component: Component) -> Iterator[Lasso]:
     """Yield a short lasso through a component, then lassos with one detour each, and last one with all detours."""
-    yield _lasso(component, [])
+    shortest = _lasso(component, [])
+    yield shortest
     arena, is_member = component.arena, component.is_member
     is_inside = np.repeat(is_member, np.diff(arena.begins)) & is_member[arena.targets]
     steps = np.flatnonzero(is_inside & (arena.classes != NO_CLASS))
     _, first_of_class = np.unique(arena.classes[steps], return_index=True)
     detours = np.concatenate([steps[first_of_class], np.delete(steps, first_of_class)])[:MAX_DETOURS].tolist()
-    yield from (_lasso(component, [step]) for step in detours)
+    yield from (lasso for step in detours if (lasso := _lasso(component, [step])) != shortest)
     yield _lasso(component, detours)
 
 

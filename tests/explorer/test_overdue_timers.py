@@ -108,6 +108,7 @@ def test_a_promise_is_undecided_and_names_the_timer_if_the_second_search_reaches
     )
 
 
+@pytest.mark.slow
 def test_a_timer_is_overdue_in_a_loop_of_hundreds_of_states():
     ring = Automaton((*((phase, "choice", (phase + 1) % 300) for phase in range(300)), (0, "choice", 300)))
     assert check(model(A=ring, B=Automaton((EXPIRES,))), leaves("B")).outcome is Outcome.HOLDS
