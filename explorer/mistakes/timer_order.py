@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from itertools import permutations
 from typing import cast
 
@@ -14,7 +15,7 @@ from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
 from everyway.explorer.verdict import Verdict, Visit
 from everyway.invariants.machinery.property import Property
-from everyway.language.action import Kind
+from everyway.language.action import Action, Kind
 from everyway.language.finding import Finding
 from everyway.language.handler import states_durations
 from everyway.language.semantics.runs import similarity, steps_for, steps_like
@@ -30,6 +31,7 @@ from .reset_timers import cycles_of
 
 TIMER_ORDER = "timer-order"
 MAX_LINES = 2
+MAX_DELIVERIES = 20
 REMEDY = '; give the timers durations, as in @timeout(after="5s")'
 IGNORED = "; late timeouts ignore the durations"
 
@@ -58,18 +60,22 @@ def order_in_run(system: TransitionSystem, verdict: Verdict) -> Iterator[Finding
     for at in sorted(late, key=lambda at: (_only_sends(path[at - 1], path[at]), at < last_fault)):
         before, fired = path[at - 1], path[at].action
         with short_lookahead(system), suppress(ModelError):  # the model may fail outside the searched states
-            for rival in (Visit(*step) for step in steps_for(system, before.state, fired)):
-                # The timers of one handler have one duration, and a clock orders those of production code.
-                is_ordered = rival.action.handler == fired.handler or fired.node in system.clocked
-                is_timeout = rival.action.is_late and not rival.action.crashed
-                if is_ordered or not is_timeout or _only_sends(before, rival):
-                    continue
-                # The messages of the earlier timeout arrive before the later one fires.
-                rest = sorted(path[at:], key=lambda visit: visit.action.envelope not in rival.action.sent)
-                if not _is_broken_after(system, prop, [before, rival], rest):
+            steps = [Visit(*step) for step in steps_for(system, before.state, fired)]
+            rivals = [step for step in steps if _is_rival(system, step.action, fired)]
+            # A replay that keeps the promise even without another timeout says nothing about that timeout.
+            if not (rivals and _is_broken_after(system, prop, [before], path[at:])):
+                continue
+            for rival in sorted(rivals, key=partial(_only_sends, before)):
+                if not _is_broken_after(system, prop, [before, rival], path[at:]):
                     text = f"fires before {rival.action.handler} of {rival.action.node}"
                     yield _assumption(fired.handler, f"{text}, which would have kept '{prop.name}'")
                     return
+
+
+def _is_rival(system: System, other: Action, fired: Action) -> bool:
+    # The timers of one handler have one duration, and a clock orders those of production code.
+    is_ordered = other.handler == fired.handler or fired.node in system.clocked
+    return other.is_late and not (other.crashed or is_ordered)
 
 
 def _only_sends(before: Visit, step: Visit) -> bool:
@@ -79,10 +85,24 @@ def _only_sends(before: Visit, step: Visit) -> bool:
 def _is_broken_after(system: System, prop: Property, run: list[Visit], rest: Sequence[Visit]) -> bool:
     """Extend a run by those of some steps that are still possible, and return whether it breaks a safety promise."""
     for wanted in (visit.action for visit in rest):
+        if wanted.is_late:
+            _deliver_messages(system, run)
         if steps := steps_like(system, run[-1].state, wanted, early_timeouts=True):
             scores = [similarity(action, wanted) for action, _ in steps]
             run.append(Visit(*steps[scores.index(max(scores))]))
     return any(explain_violation(prop, run[:end]) is not None for end in range(2, len(run) + 1))
+
+
+def _deliver_messages(system: System, run: list[Visit]) -> None:
+    """Extend a run by the deliveries that precede a late timeout."""
+    for _ in range(MAX_DELIVERIES):
+        steps = (Visit(*step) for step in system.steps_without_lookahead(cast(World, run[-1].state)))
+        deliveries = (
+            step for step in steps if step.action.kind is Kind.DELIVERY and not step.action.is_fault
+        )
+        if (delivery := next(deliveries, None)) is None:
+            return
+        run.append(delivery)
 
 
 def orders_in_sample(

@@ -378,3 +378,28 @@ def test_a_report_has_one_line_for_each_of_two_timers_and_the_last_has_the_remed
     lines = [Finding(TIMER_ORDER, text, subject=text[0]) for text in ("a first", "a again", "b", "c")]
     selected = select_timer_orders([*lines, Finding("other", "other")])
     assert [finding.text for finding in selected] == ["other", "a first", f"b{REMEDY}"]
+
+
+@frozen
+class Prober(Node):
+    state: str = durable("waiting")
+
+    @timeout
+    def probe(self):  # every 5 s
+        if self.state == "waiting":
+            return self.send("server", Ask())
+
+    @on(Answer)
+    def hear(self):
+        return self.become(state="up") if self.state == "waiting" else self.stay()
+
+    @timeout
+    def give_up(self):  # after 30 s
+        if self.state == "waiting":
+            return self.become(state="down")
+
+
+def test_a_retry_whose_answer_would_have_arrived_first_is_named():
+    is_kept = never(lambda world: world["client"].state == "down", name="kept")
+    report = check(design(client=Prober(), server=Server()), is_kept)
+    assert orders(report) == [f"give_up fires before probe of client, which would have kept 'kept'{REMEDY}"]
