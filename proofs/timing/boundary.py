@@ -24,6 +24,8 @@ from .region import Region
 
 MAX_PARAMETER_VALUE = 500
 """The largest value that is tried for a parameter."""
+MAX_UNITS = 10**8
+"""The same if times are given. A border such as 3.001 s is thousands of their unit."""
 
 
 @frozen
@@ -75,8 +77,9 @@ def _border_points(
     context = new_context()
     at = [z3.Int(name, context) for name in names]
     solver = new_solver(context, engine=Engine.OPTIMIZER)
+    largest = MAX_PARAMETER_VALUE if region.parameters.unit is None else MAX_UNITS
     for variable in at:
-        solver.add(variable >= 1, variable <= MAX_PARAMETER_VALUE)
+        solver.add(variable >= 1, variable <= largest)
     solver.add(sum(c * v for c, v in zip(one.row, at, strict=True)) == 0, _within(on, at))
     solver.minimize(z3.Sum(*at))
     for position in reversed(range(len(names))):
