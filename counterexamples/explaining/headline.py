@@ -54,7 +54,8 @@ def describe_needed_faults(trace: Trace) -> str:
     tested = {cause.step: cause.text.removesuffix(cause.effect) for cause in trace.root_causes}
     texts = [tested[step.number] for step in faults if step.number in tested]
     is_untestable = trace.is_stuck or any(step.time is not None for step in faults)
-    if trace.lifelines and (len(texts) > _MAX_NAMED_FAULTS or (is_untestable and len(texts) < len(faults))):
+    are_many = len(texts) > _MAX_NAMED_FAULTS or len(set(texts)) < len(texts)
+    if trace.lifelines and (are_many or (is_untestable and len(texts) < len(faults))):
         counts = Counter(kind for step in faults for kind in FAULTS.values() if kind.is_spent_by(step.action))
         texts = [counted(count, kind.singular, kind.plural) for kind, count in counts.items()]
     is_split = network_node(trace) and any(step.sides for step in without_network_node(trace).steps)
