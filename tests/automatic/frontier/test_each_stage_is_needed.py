@@ -30,7 +30,7 @@ from everyway.automatic.frontier.knowledge.implications import is_held
 from everyway.automatic.frontier.planning import plan
 from everyway.reports.frontier_table import cell
 
-MAX_STAGES, DELAY_FACTOR = 24, 1.5
+MAX_STAGES, DELAY_FACTOR = 25, 1.5
 
 
 class Ping(Message): ...
@@ -89,6 +89,34 @@ class Dial(Node):
     @choice
     def turn(self):
         return None if self.value == self.top else self.become(value=self.value + 1)
+
+
+@frozen
+class Beater(Node):
+    can_crash = False
+
+    @timeout(after="1s")
+    def beat(self):
+        return self.send("M", Ping())
+
+
+@frozen
+class Monitor(Node):
+    can_crash = False
+    suspects: bool = durable(False)
+
+    @on(Ping)
+    def hear(self):
+        return self.stay()
+
+    @timeout(after="30500ms", awaiting=lambda self: "S")
+    def suspect(self):
+        return None if self.suspects else self.become(suspects=True)
+
+
+class Heartbeats(Protocol):
+    def nodes(self):
+        return {"S": Beater(), "M": Monitor()}
 
 
 def dials(count, top=None):
@@ -174,6 +202,9 @@ TIGHT = {"MIN_SLICE_WORK": 0.02, "MAX_SLICE_WORK": 0.02}
 TIGHTER = TIGHT | {"CELL_WORK": 0.03, "SMALL_WORK": 0.02, "WIDE_SAMPLE_SCALE": 1}
 CASES = {
     "single faults": Case(model_of(pings() | dials(8, 3)), safety(lambda world: world["R"].count > 1)),
+    "the border of losses": Case(
+        Heartbeats(), safety(lambda world: world["M"].suspects), has_cell("losses", "fails at 30")
+    ),
     "no narrowing": Case(Sized(), safety(lambda world: world["d"].value)),
     "safety": Case(model_of(pings() | dials(6)), [safety(), progress()], has_cell("restarts"), limits=TIGHT),
     "cheap cells": Case(WIDE, progress(), holds()),
