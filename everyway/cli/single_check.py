@@ -57,6 +57,7 @@ from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.cli.trust import suggesting_resume
 from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Limits, Outcome
 from everyway.explorer.check import Search
+from everyway.explorer.control.building import build_within
 from everyway.explorer.control.deadline import AbortedError, overtime, run_until
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.memory import limiting_setting
@@ -135,12 +136,13 @@ def run_single_check(
     max_states = options.max_states
     if max_states is None and not (options.spill or ranks or on):  # these options are for larger searches
         max_states = DEFAULT_MAX_STATES
-    may_drift = bool(time.drift) and has_durations(request.subject)
+    limits = Limits(options.max_depth, max_states, options.max_seconds, request.max_memory)
+    may_drift = bool(time.drift) and build_within(limits, lambda: has_durations(request.subject))
     keywords: CheckOptions = {
         **cast(CheckOptions, request.options),
         "timing": timing_of(time, declared_timing(request.subject), is_drift_alone_fine=may_drift),
         "search": cast(Search, options.search),
-        "limits": Limits(options.max_depth, max_states, options.max_seconds, request.max_memory),
+        "limits": limits,
         "engine": engine_of(options.engine),
         "symmetry": options.symmetry,
         "spill": options.spill,

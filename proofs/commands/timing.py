@@ -101,13 +101,12 @@ def timing(
     building_limits = Limits(max_seconds=max_seconds)
     subject = subject_of(context, model, building_limits)
     budgets = faults_of(faults)
-    mode = None if has_durations(subject) else "early"  # a mode would change what restarts the timers
     system = build_within(
         building_limits,
         lambda: as_system(
             subject,
             faults=budgets,
-            timeouts=mode,
+            timeouts=None if has_durations(subject) else "early",  # a mode would replace the durations
             network=network or None,
             copies=copies_of(copies),
         ),

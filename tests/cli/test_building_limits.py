@@ -36,6 +36,7 @@ class EndlessConstructor(EndlessNodes):
         ("check", "EndlessNodes", "--max-seconds 0"),
         ("check", "EndlessConstructor", "--max-seconds 0"),
         ("check", "EndlessNodes", "--within 1ms"),
+        ("check", "EndlessNodes", "--max-seconds 0 --drift 1%"),
         ("strength", "EndlessNodes", "--within 1ms"),
         ("compare", "EndlessNodes", "2pc --within 1ms"),
         ("simulate", "EndlessNodes", "--max-seconds 0"),
