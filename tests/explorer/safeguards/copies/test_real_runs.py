@@ -1,12 +1,11 @@
 """A run of a search is repeated with every copy sent, and the surplus copies must not change a node."""
 
-from types import SimpleNamespace
-
 import pytest
 from testkit.automata import MESSAGES, REPLY, automata, names_in, run_of, world_after
 
 from everyway import Envelope
 from everyway.explorer.safeguards.copies.real_run import RealRun, find_surplus
+from everyway.language.time.timing import Timing, with_timing
 
 BATCHER = [(0, "choice", 0, "B!x", "B!y")]
 WITHHOLDS_Y = "A choice, B x, A choice"
@@ -82,14 +81,24 @@ def test_no_delivery_comes_between_two_timeouts_that_fire_together():
     assert repeated(automata(sender, [(0, "timeout", 1)]), run) == run
 
 
+def with_delay(delay, receiver=()):
+    return with_timing(automata(BATCHER, list(receiver), timeouts="early"), Timing(delay))
+
+
 @pytest.mark.parametrize(
-    ("has_maximal_delay", "step", "is_real"),
-    [(True, "B x", True), (True, "B y", False), (False, "B y", True)],
+    ("delay", "step", "real_steps"),
+    [
+        ("0..2s", "B x", "B x"),
+        ("0..2s", "B y", "B y, B y"),
+        ("1..2s", "B y", None),  # the copy may be too young to arrive with its original
+        ("any", "B y", "B y"),
+    ],
 )
-def test_a_copy_with_a_maximal_delay_does_not_outlast_its_original(has_maximal_delay, step, is_real):
-    bounds = SimpleNamespace(
-        has_minimal_period=lambda _: False, has_maximal_delay=lambda _: has_maximal_delay
-    )
-    system = automata(BATCHER, [], timeouts="early").replace(time_bounds=bounds)
-    run = f"{WITHHOLDS_Y}, {step}"
-    assert repeated(system, run) == (run if is_real else None)
+def test_a_copy_with_a_maximal_delay_does_not_outlast_its_original(delay, step, real_steps):
+    expected = real_steps and f"{WITHHOLDS_Y}, {real_steps}"
+    assert repeated(with_delay(delay), f"{WITHHOLDS_Y}, {step}") == expected
+
+
+def test_a_run_is_not_real_if_an_overdue_copy_would_change_a_node():
+    system = with_delay("0..2s", receiver=[(0, "y", 1), (1, "y", 2)])
+    assert repeated(system, f"{WITHHOLDS_Y}, B y") is None
