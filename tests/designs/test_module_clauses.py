@@ -45,8 +45,8 @@ def test_commit_is_right_with_volatile_fields_if_no_site_restarts():
 @pytest.mark.parametrize(
     ("design", "version", "faults", "expected"),
     [
-        ("module_commit", "Right", {"crashes": 1}, ["a promise"]),
-        ("module_commit", "WaitsForDeadSite", {}, ["atomic commit", "a promise"]),
+        ("module_commit", "Right", {"crashes": 1}, ["a promise", "a loop"]),
+        ("module_commit", "WaitsForDeadSite", {}, ["atomic commit", "a promise", "a loop"]),
         ("module_consensus", "Right", {"losses": 1}, []),
         ("module_consensus", "Right", {"crashes": 1}, ["observers missed"]),
         ("module_consensus", "Right", {"wipes": 1}, ["a promise"]),
