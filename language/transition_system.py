@@ -22,6 +22,7 @@ from .message import NodeId
 from .model import Model, Parameter
 from .node import Node
 from .semantics.bound import Bound
+from .semantics.time_mode import TimeMode
 from .shared import Shared
 from .system import System
 from .time.rules import Timing
@@ -72,6 +73,11 @@ def fault_budgets(system: TransitionSystem) -> Faults:
 def fault_assumptions(system: TransitionSystem) -> Iterable[Assumption]:
     """Return the assumptions about faults that the model declares. Only a ``System`` has any."""
     return system.protocol.assumes if isinstance(system, System) else ()
+
+
+def time_mode_of(system: object) -> TimeMode:
+    """Return how time restricts a check of a system. Only a ``System`` has clocks."""
+    return system.time_mode if isinstance(system, System) else TimeMode.NONE
 
 
 def time_bounds(system: TransitionSystem) -> Timing | None:

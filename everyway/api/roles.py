@@ -130,7 +130,7 @@ def _describe_search(system: System, search: NodeStepSearch) -> str:
     conditions = system.conditions
     if system.copies is None and has_reached_bound(system, system.applied_rules):
         conditions += f"; {system.copy_conditions}"
-    if system.declared_timing is not None or system.is_timed:
+    if system.time_mode.is_timed:
         conditions += "; time bounds are not applied"
     return f"{extent} · {conditions}"
 

@@ -74,7 +74,7 @@ def _decide_constancy(check: Check, promises: Sequence[Property]) -> dict[str, O
 
     outcomes = {promise.name: Outcome.VIOLATED for promise in promises}
     probes = [_constancy(check.system, promise) for promise in promises]
-    if check.timing is None:  # walks ignore time bounds
+    if not check.time_mode.is_timed:  # walks ignore time bounds
         for _, _, state in random_steps(check.system):
             probes = [probe for probe in probes if probe.judge(state) is None]
             if not probes:

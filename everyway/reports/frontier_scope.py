@@ -14,7 +14,8 @@ from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
 from everyway.explorer.verdict import EARLY_HEAL
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language.system import System
+from everyway.language.semantics.time_mode import TimeMode
+from everyway.language.transition_system import fault_budgets, time_mode_of
 from everyway.support.naming import enumerated
 
 from .frontier_table import legend, rows
@@ -86,7 +87,7 @@ def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: boo
         frontier.check, frontier.findings, passed, is_short=not is_verbose, is_verbose=is_verbose
     )
     system = frontier.check.system
-    is_unstated = isinstance(system, System) and system.has_durations and not system.faults.restarts
+    is_unstated = time_mode_of(system) is TimeMode.DURATIONS and not fault_budgets(system).restarts
     if passed and is_unstated and "restarts" in occurring_faults(frontier):
         yield RENEWED_DEADLINES
     reworded = [] if is_verbose else [FAIR_REPAIRS, EARLY_HEAL]

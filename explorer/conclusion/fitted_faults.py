@@ -147,7 +147,7 @@ def _count_within_bound(
     check: Check, kind: str, budget: int, most: _MostFaults, began: float
 ) -> Finding | None:
     """Search for one more fault at a time. Return the notice if fewer fit than some run has had."""
-    known = most.within_bound if check.timing is None else 0  # the random runs ignore time bounds
+    known = 0 if check.time_mode.is_timed else most.within_bound  # the random runs ignore time bounds
     limits = evolve(check.limits, max_states=MAX_SEARCH_STATES)
     for fitted in range(known, most.in_all):
         goal = _fewer_left(kind, budget - fitted)

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from everyway.explorer.engine import Explored
 from everyway.language.action import Kind
 from everyway.language.finding import Finding
+from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.semantics.timeouts.due_timeouts import timer_of
 from everyway.language.world import Timer
 
@@ -22,7 +23,7 @@ def common_start(search: Explored) -> Iterator[Finding]:
     if search.timed_steps is None:
         return
     clocks, steps = search.timed_steps
-    if clocks.system.has_durations:
+    if clocks.system.time_mode is TimeMode.DURATIONS:
         return
     first = {timer for world in clocks.system.initial() for timer in clocks.running(world)}
     fired: set[Timer] = set()

@@ -31,7 +31,7 @@ class MeteredEngine(NamedTuple):
 
 def engine_for_method(check: Check, method: Method) -> MeteredEngine | None:
     """Return the engine for a method; None for the table engine, whose tables the caller keeps between its checks."""
-    if check.timing is not None:
+    if check.time_mode.is_timed:
         engine = zones.COVERING if method is Method.REDUCED else zones.ZONES
         return MeteredEngine(engine, prices.ZONE_TRANSITION)
     if method is Method.REDUCED:

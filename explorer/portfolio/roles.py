@@ -216,7 +216,7 @@ def _describe_handover(previous: StageResult, result: StageResult) -> Iterator[s
 
 
 def _size(result: StageResult) -> str:
-    return counted(result.search.statistics.states, "zone" if result.check.timing else "state")
+    return counted(result.search.statistics.states, result.search.statistics.unit)
 
 
 def _names(properties: Iterable[Property]) -> str:

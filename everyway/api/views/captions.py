@@ -42,7 +42,7 @@ def docstring(kind: type) -> str:
 
 def describe_verdict(report: Report, verdict: Verdict) -> str:
     """Return a verdict as text, e.g. "holds in all 360 states"."""
-    states = counted(report.statistics.states, "zone" if report.check.timing else "state")
+    states = counted(report.statistics.states, report.statistics.unit)
     if verdict.outcome is Outcome.UNKNOWN:
         return f"undecided: {verdict.why}"
     if verdict.rests_on_boundary:

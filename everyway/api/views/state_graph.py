@@ -28,7 +28,7 @@ def save_state_graph(
         if trace is None:
             raise
         save_run_graph(trace, path, theme)
-        advice = "" if check.timing else "; to draw it all, check a smaller model"
+        advice = "" if check.time_mode.is_timed else "; to draw it all, check a smaller model"
         return f"only the states of this run, because {reason}{advice}"
     return f"all {counted(len(graph.states), 'state')}{_explain_count(len(graph.states), statistics)}"
 

@@ -92,7 +92,7 @@ def describe_unreached_conditions(result: Report | Frontier, system: TransitionS
     """Return that line for the promises of an assertion that has passed. ``system`` has all its fault budgets."""
     check = result.check
     # Time bounds remove steps from the system, and timeouts beside numbered traffic add some.
-    has_other_steps = check.timing is not None or any(
+    has_other_steps = check.time_mode.is_timed or any(
         one.code == NUMBERED_TRAFFIC.code for one in result.findings
     )
     if has_other_steps or (isinstance(result, Report) and not result.is_complete) or not _is_users(check):
@@ -130,7 +130,7 @@ def _measure(check: Check, statistics: Statistics, promises: Sequence[Property])
     with ending_early_at(CheckLimits.of(check.limits, time.monotonic() - statistics.seconds)):
         steps = lines_never_run(check.system)
         # Time bounds exclude some of the system's steps, and taking those would add to the cached calls.
-        untimed = promises if check.timing is None else ()
+        untimed = () if check.time_mode.is_timed else promises
         return _UnreachedCode(steps, conditions_never_run(check.system, untimed, statistics.states))
 
 

@@ -319,7 +319,7 @@ def _broken_under(
 ) -> frozenset[str]:
     """Return the promises that the unchanged model breaks under some faults, within ``MAX_STATES`` states."""
     check, limits = template.check(model, faults), Limits(max_states=MAX_STATES, max_memory=max_memory)
-    if check.timing is None:
+    if not check.time_mode.is_timed:
         result = CachedChecker(check, tests_purity=False).run(faults or Faults(), limits=limits)
     else:
         result = check_by_method(evolve(check, limits=limits), Method.EXPLICIT, Allowance(), AuditExtent.NONE)

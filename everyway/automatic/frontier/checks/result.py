@@ -22,6 +22,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.faults import FAULTS
 from everyway.language.finding import COPY_WITHHELD
+from everyway.language.semantics.time_mode import TimeMode
 
 from .coverage import Coverage, measure_coverage
 from .work import Effort, work_of
@@ -55,7 +56,7 @@ def _informative(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
 
 
 def _obstacles(check: Check, decision: Decision[Explored]) -> dict[str, str]:
-    if not (isinstance(check.system, System) and check.system.has_durations):
+    if check.time_mode is not TimeMode.DURATIONS:
         return {}
     undecided = (verdict for verdict in decision.verdicts if not _is_informative(verdict))
     return {one.property.name: one.why for one in undecided if one.undecided_by is not UndecidedBy.LIMIT}

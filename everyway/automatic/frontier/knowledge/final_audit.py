@@ -29,7 +29,7 @@ OVERTIME_SECONDS = 0.15
 
 def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) -> None:
     """Record the violations that samples of the final claims contain. Raises ``ModelError`` if the model fails."""
-    claims = {} if evidence.is_timed else _final_claims(evidence)
+    claims = {} if evidence.time_mode.is_timed else _final_claims(evidence)
     total = MIN_TOTAL_WORK + WORK_PER_SEARCH_WORK * search_work
     # Those of the reduced search have no size, and come last: their own audits have used a system with the same faults.
     by_size = sorted(claims, key=lambda config: (-evidence.sizes.get(config, 0), config))

@@ -6,7 +6,7 @@ No choice here affects what a result means, and none depends on a clock.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from typing import NamedTuple
 
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
@@ -14,6 +14,7 @@ from everyway.automatic.frontier.knowledge.doubted import open_doubts, stalls_wi
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.semantics.time_mode import TimeMode
 
 from .requests import Batches
 from .stages import bounds, deep_bugs, fault_budgets, rounds, safety, samples, sizes, table
@@ -36,6 +37,8 @@ class Stage(NamedTuple):
     """When a quick search runs such a stage too."""
     is_last_if: Callable[[PlanState], bool] = lambda _: False
     """When a quick search ends after this stage."""
+    time_modes: Container[TimeMode] = frozenset(TimeMode)
+    """The searches in which it runs."""
 
 
 def _has_bound(state: PlanState) -> bool:
@@ -67,15 +70,16 @@ def _has_only_stalls(state: PlanState) -> bool:
 
 LARGER, MIXED, RETRIES = "bugs in larger sizes", "bugs of mixed faults", "bugs of retries"
 BEYOND = "bugs beyond the bound"
+UNTIMED, WITH_DURATIONS = {TimeMode.NONE}, {TimeMode.DURATIONS}
 
 STAGES: Sequence[Stage] = (
     Stage("single faults", samples.sample_single_faults),
-    Stage("the border of losses", fault_budgets.find_border_of_losses),
+    Stage("the border of losses", fault_budgets.find_border_of_losses, time_modes=WITH_DURATIONS),
     Stage("no narrowing", sizes.sample_lifted),
     Stage("safety", safety.decide_within_bound),
     Stage("cheap cells", table.try_cells),
     Stage("a larger bound", bounds.raise_early),
-    Stage("probes", deep_bugs.probe),
+    Stage("probes", deep_bugs.probe, time_modes=UNTIMED),
     Stage("all faults at once", safety.reduce_all_faults),
     Stage("pairs of faults", samples.sample_pairs, slices=3),
     Stage("two copies", samples.sample_two_copies, is_last_if=_has_only_stalls),
@@ -92,7 +96,7 @@ STAGES: Sequence[Stage] = (
     Stage(
         "undecided neighbours", sizes.complete_samples, slices=2, looks_for=MIXED, is_quick_if=_may_withdraw
     ),
-    Stage("deep bugs", deep_bugs.search, looks_for="deep bugs"),
+    Stage("deep bugs", deep_bugs.search, looks_for="deep bugs", time_modes=UNTIMED),
     Stage("the largest bound", bounds.raise_late, looks_for=BEYOND),
     Stage("remaining cells", table.retry),
     Stage("undecided sizes", sizes.retry_each, looks_for=LARGER),
@@ -145,4 +149,6 @@ class Plan:
         return is_pending and self.state.sample_limits.has_endless_sample
 
     def _is_wanted(self, stage: Stage) -> bool:
+        if self.state.evidence.time_mode not in stage.time_modes:
+            return False
         return not (self.state.is_quick and stage.looks_for) or stage.is_quick_if(self.state)

@@ -40,7 +40,7 @@ class SampleLimits:
     def limit_of(self, request: Request) -> float:
         """Return the work after which a sample stops."""
         space = self._evidence.space
-        if self._evidence.is_timed:
+        if self._evidence.time_mode.is_timed:
             return request.work  # under time bounds, a sample is the start of a complete check
         if request.is_continued:
             return math.inf
@@ -58,7 +58,7 @@ class SampleLimits:
 
     def continue_samples(self, configs: Iterable[Configuration]) -> Batches:
         """Repeat the samples that ran out of work and may be merely long, until one of them does not end either."""
-        if self._evidence.is_timed or self._is_tiny:
+        if self._evidence.time_mode.is_timed or self._is_tiny:
             return
         for config in configs:
             if self._may_end(config) and self._budget.left >= CONTINUED_WORK:
@@ -94,7 +94,7 @@ class SampleLimits:
         return (
             result.growth is not None
             or self._evidence.bounding.is_endless(config)
-            or (_is_out_of_work(result) and not self._evidence.is_timed)
+            or (_is_out_of_work(result) and not self._evidence.time_mode.is_timed)
         )
 
     def _may_end(self, config: Configuration) -> bool:

@@ -130,7 +130,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         ended_by=climb.ended_by,
         work=climb.budget.used,
         is_reducible=climb.dispatcher.tasks.removes_dead_messages
-        and not evidence.is_timed
+        and not evidence.time_mode.is_timed
         and bool(reducible_networks(evidence.check.system)[0]),
         growth=find_growth(climb, evidence.space.default) if is_undecided else None,
         undecided_reasons=_undecided_reasons(climb, standings, impossible),

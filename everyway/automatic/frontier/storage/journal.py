@@ -348,7 +348,9 @@ class Journal:
                 axis.is_fault or level == axis.usual for axis, level in zip(self._axes, levels, strict=True)
             )
             is_special = (
-                self._results[key].max_work or self._results[key].effort.is_symmetric or self.check.timing
+                self._results[key].max_work
+                or self._results[key].effort.is_symmetric
+                or self.check.time_mode.is_timed
             )
             is_plain = key.search is SearchKind.BEAM and not (is_special or is_unlimited(levels))
             if states > 0 and is_default and is_plain and not key.bound:

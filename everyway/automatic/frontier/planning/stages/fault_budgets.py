@@ -20,10 +20,10 @@ MAX_BORDER = 200
 
 
 def find_border_of_losses(state: PlanState) -> Batches:
-    """If timers have durations, find how many losses each promise survives. That is how many retries fit in a wait."""
+    """Find how many losses each promise survives. That is how many retries fit in a wait."""
     space, evidence = state.space, state.evidence
     timing = evidence.check.timing
-    for axis in state.faults if evidence.has_durations else ():
+    for axis in state.faults:
         if axis.name != "losses" or timing is None:
             continue
         yield explicit([state.raised(axis)], state.cell_work)

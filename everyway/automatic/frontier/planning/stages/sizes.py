@@ -110,7 +110,7 @@ def search_pairs(state: PlanState) -> Batches:
     for start in range(0, len(configs), 2):
         batch = configs[start : start + 2]
         # Under time bounds there is no novelty search.
-        if not state.is_large or evidence.is_timed:
+        if not state.is_large or evidence.time_mode.is_timed:
             yield state.samples(config for config in batch if space.raises(config) <= NEIGHBOUR_RAISES)
         yield [Request(config, work) for config in batch if _may_complete(evidence, config, singles)]
         yield [request for config in batch for request in _novelty(state, config, work)]
@@ -157,7 +157,7 @@ def _novelty(state: PlanState, config: Configuration, work: float) -> list[Reque
     names = sorted(
         name for name in open_promises(evidence, config) if evidence.properties[name].kind in SAFETY
     )
-    if evidence.is_timed or not names:
+    if evidence.time_mode.is_timed or not names:
         return []
     seed = NEIGHBOUR_SEEDS + (state.seed << 16) + state.scale
     choices = bounds_at(evidence.check.system, evidence.axes, config, names)
