@@ -123,6 +123,7 @@ def _verdict(report: Report, verdict: Verdict) -> dict[str, Any]:
         "why": verdict.why or None,
         "waits": verdict.waits.value,
         "followed_to": dict(verdict.followed_to.limits),
+        "worst_case": None if verdict.worst_case is None else verdict.worst_case.as_json(),
         "loop": verdict.loop,
         "trace": trace_as_json(trace) if trace else None,
         "unconfirmed_run": trace_as_json(unconfirmed) if unconfirmed else None,

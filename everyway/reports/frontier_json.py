@@ -138,6 +138,7 @@ def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
         "outcome": standing.outcome.value,
         "boundary_note": standing.boundary_note or None,
         "waits": standing.waits.value,
+        "worst_case": None if standing.worst_case is None else standing.worst_case.as_json(),
         "wider": None if standing.wider is None else _wider_as_json(standing.wider),
         "unconfirmed_run": None if unconfirmed is None else trace_as_json(unconfirmed),
         "has_known_limit": bool(standing.known_limits),

@@ -25,9 +25,9 @@ def common_start(search: Explored) -> Iterator[Finding]:
     clocks, steps = search.timed_steps
     if clocks.system.time_mode is TimeMode.DURATIONS:
         return
-    first = {timer for world in clocks.system.initial() for timer in clocks.running(world)}
+    first = {timer for world in clocks.system.initial() for timer in clocks.running_at_nodes(world)}
     fired: set[Timer] = set()
-    restarted: set[Timer] = set()
+    restarted: set[object] = set()
     for before, action, after in steps if len({timer.node for timer in first}) > 1 else ():
         if action.kind is Kind.TIMEOUT:
             fired.add(timer_of(action))

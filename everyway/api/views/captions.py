@@ -52,6 +52,8 @@ def describe_verdict(report: Report, verdict: Verdict) -> str:
         if verdict.outcome is Outcome.HOLDS:
             return f"possible: reached in {steps}" if verdict.length else "possible: true from the start"
         return f"never reached in all {states}"
+    if verdict.worst_case is not None:
+        return f"holds in all {states}; {verdict.worst_case}"
     is_temporal = verdict.property.kind is PropertyKind.TEMPORAL
     if verdict.outcome is Outcome.HOLDS:
         return f"holds on all fair runs through {states}" if is_temporal else f"holds in all {states}"

@@ -30,7 +30,7 @@ from everyway.explorer.conclusion.rules import conclude
 from everyway.explorer.mistakes.timer_order import order_in_run
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
-from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict, Waits
+from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict, Waits, WorstCase
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.boundary import parts_of
@@ -85,11 +85,17 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         boundary_note="" if weakest is None else weakest.why,
         waits=Waits.ENDED if weakest is None else weakest.waits,
         early_heal=None if weakest is None else weakest.early_heal,
+        worst_case=_worst_case(evidence, prop.name),
         stalls=_stalls(evidence, prop.name),
         doubts=_doubts(evidence, prop),
         wider=_wider_bound(evidence, extent, prop.name),
         further_stall=_further_stall(evidence, prop.name) if outcome is Outcome.VIOLATED else None,
     )
+
+
+def _worst_case(evidence: Evidence, name: str) -> WorstCase | None:
+    configs = filter(evidence.space.has_default_parameters, evidence.held[name])
+    return max(filter(None, (evidence.worst_cases.get((name, config)) for config in configs)), default=None)
 
 
 def _why_open(evidence: Evidence, name: str) -> str:

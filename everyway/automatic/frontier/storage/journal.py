@@ -48,17 +48,22 @@ from .check_key import CheckKey, SearchKind
 from .journal_migration import migrate_levels
 from .stored_results import from_stored, is_storable, to_stored
 
-FORMAT = "everyway-climb/11"
-READABLE = (FORMAT, *(f"everyway-climb/{version}" for version in range(10, 0, -1)))
+FORMAT = "everyway-climb/12"
+READABLE = (FORMAT, *(f"everyway-climb/{version}" for version in range(11, 0, -1)))
 """The formats that can be continued. Format 1 has only the sources of its provenance; 1 and 2 have no work counts.
 Formats 1 to 3 have neither unlimited faults nor checks with a work limit. Formats 1 to 4 have neither the reads of the
 promises nor results of the reduced search. Formats 1 to 5 lack the faults of witnesses and the novelty searches.
 Formats 1 to 6 have other axes; see ``journal_migration.py``. Formats 1 to 7 do not say what a finding rests on, or
 what kept growing. Formats 1 to 8 have no checks within a bound. Formats 1 to 9 describe the waits beyond a bound only
 in words, and have text as keys. Format 10 has early heals only in words, so a correction drops its passes at a
-bound."""
-WITH_CONSTRAINT_ASSUMPTIONS = (FORMAT,)
-WITH_PRESENT_PLAN = (FORMAT, "everyway-climb/10", "everyway-climb/9", "everyway-climb/8")
+bound. Formats 1 to 11 have no promises with a deadline."""
+WITH_CONSTRAINT_ASSUMPTIONS = (FORMAT, "everyway-climb/11")
+WITH_PRESENT_PLAN = (
+    *WITH_CONSTRAINT_ASSUMPTIONS,
+    "everyway-climb/10",
+    "everyway-climb/9",
+    "everyway-climb/8",
+)
 WITH_PRESENT_AXES = (*WITH_PRESENT_PLAN, "everyway-climb/7")
 NAME = "climb.jsonl"
 """The journal file. Its first line describes the search; every other line has a result, or the inputs of a check."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from fractions import Fraction
 from typing import Any
 
 from attrs import asdict, evolve, fields_dict, filters
@@ -11,7 +12,7 @@ from everyway.automatic.frontier.checks.coverage import Coverage
 from everyway.automatic.frontier.checks.result import AttemptResult, CheckResult, named
 from everyway.automatic.frontier.checks.work import Effort
 from everyway.explorer.growth.parts import GrowingPart, Growth
-from everyway.explorer.verdict import EarlyHeal, Outcome, Unconfirmed, UndecidedBy, Verdict, Waits
+from everyway.explorer.verdict import EarlyHeal, Outcome, Unconfirmed, UndecidedBy, Verdict, Waits, WorstCase
 from everyway.language.semantics.bound import Bound
 
 _OMITTED_FIELDS = ("verdicts", "inputs", "stuck_call", "cpu_seconds", "difference", "obstacles")
@@ -44,6 +45,11 @@ def to_stored(result: CheckResult) -> dict[str, Any]:
             name: [dict(heal.within.limits), heal.is_narrowed]
             for name, verdict in verdicts.items()
             if (heal := verdict.early_heal)
+        },
+        "worst_cases": {
+            name: [str(worst.seconds), worst.is_exact]
+            for name, verdict in verdicts.items()
+            if (worst := verdict.worst_case)
         },
     }
 
@@ -86,4 +92,7 @@ def _verdicts(stored: Mapping[str, Any]) -> Iterator[Verdict]:
         if name in stored.get("early_heals", {}):
             limits, is_narrowed = stored["early_heals"][name]
             verdict = evolve(verdict, early_heal=EarlyHeal(Bound.parse(limits), is_narrowed))
+        if name in stored.get("worst_cases", {}):
+            seconds, is_exact = stored["worst_cases"][name]
+            verdict = evolve(verdict, worst_case=WorstCase(Fraction(seconds), is_exact))
         yield verdict
