@@ -11,6 +11,7 @@ JavaScript, because the reader of the run page can choose other runs.
 from __future__ import annotations
 
 import itertools
+import re
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Literal, NamedTuple
@@ -42,6 +43,9 @@ from .annotations import step_notes
 
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""
+TIME_SIZE, TIME_LINE_HEIGHT = 9.5, 10.5
+_MAX_TIME_CHARACTERS = 9
+"""The length of a time that fits on one line below the number of a step."""
 STORY_WIDTH = 324.0
 """The width of the column of step descriptions."""
 CHIP_SIZE, LABEL_SIZE, STORY_SIZE, SMALL_SIZE = 12.0, 11.5, 12.5, 11.0
@@ -199,6 +203,9 @@ class Layout:
                 )
                 lines = max(map(len, texts))
             height = max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if is_spacious else 2))
+            if at:  # the step's number stays in the middle, with its time below
+                further_lines = time_lines(self.times[at - 1])[1:]
+                height = max(height, ROW_HEIGHT + 2 * TIME_LINE_HEIGHT * len(further_lines))
             heights.append(height + (self._room_below(at) if at else 0))
         return tuple(itertools.accumulate([*heights, ROW_HEIGHT], initial=first))
 
@@ -590,6 +597,11 @@ def format_times(trace: Trace, hidden: Container[int] = ()) -> Iterator[str]:
     for step in trace.steps:
         yield "" if step.time is None or step.time == before else format_time(step.time, unit)
         before = None if step.number in hidden else step.time
+
+
+def time_lines(time: str) -> list[str]:
+    """Return the lines of a time below the number of a step. A long time has a line for each unit."""
+    return [time] if 0 < len(time) <= _MAX_TIME_CHARACTERS else re.findall(r"\S+ \S+", time)
 
 
 def start_values(trace: Trace) -> list[str]:

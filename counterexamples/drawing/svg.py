@@ -28,12 +28,15 @@ from .layout import (
     STOPPED_HEIGHT,
     STORY_SIZE,
     STORY_WIDTH,
+    TIME_LINE_HEIGHT,
+    TIME_SIZE,
     TRACK_SPACING,
     Layout,
     Mark,
     Route,
     dangling_label,
     lay_out_picture,
+    time_lines,
     write_lines,
     writes_heading,
 )
@@ -159,8 +162,8 @@ class _Painter:
                 f"{outline}/>"
             )
             canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
-            if time:
-                canvas.text(PAD + 12, y + 15, time, 9.5, theme.soft)
+            for index, line in enumerate(time_lines(time)):
+                canvas.text(PAD + 12, y + 15 + TIME_LINE_HEIGHT * index, line, TIME_SIZE, theme.soft)
             source = layout.sources[step.number - 1]
             self._lines(PAD + 34, y - LINE_HEIGHT * len(source) / 2, lines, theme.ink, who=step.node or "")
             if is_ringed:

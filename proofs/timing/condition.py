@@ -30,7 +30,7 @@ def format_cell(found: Region, cell: Cell) -> str:
     """Return a convex piece of a region as a conjunction of inequalities."""
     parameters = found.parameters
     words = [
-        format_inequality(one, parameters.terms, tuple(reversed(parameters.waits)))
+        format_inequality(one, parameters.terms, tuple(reversed(parameters.waits)), parameters.unit)
         for one in sorted(cell, key=lambda one: (sum(map(abs, one.row)), one.row))
     ]
     return " and ".join(words) or "always"

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
-from math import gcd
+from math import ceil, floor, gcd
 from typing import Any
 
 from attrs import frozen
 
-from everyway.support.duration import format_time
-from everyway.support.units import exact_seconds
+from everyway.support.duration import format_time, printable_time
 
 Row = tuple[int, ...]
 """A linear expression: a coefficient for each parameter."""
@@ -59,13 +58,18 @@ Cell = frozenset[Inequality]
 """A conjunction of inequalities: a convex piece of the parameter space."""
 
 
-def format_inequality(one: Inequality, terms: Mapping[str, Row], solved_for: Sequence[str]) -> str:
+def format_inequality(
+    one: Inequality, terms: Mapping[str, Row], solved_for: Sequence[str], unit: Fraction | None = None
+) -> str:
     """Return an inequality as text, such as "participant > 3·dmax - dmin".
+
+    A time whose decimals never end is rounded so that the text implies the inequality, and is marked as rounded.
 
     Args:
         one: the inequality.
         terms: the names to write it in, each with its coefficients.
         solved_for: preferred terms for the left side. The first one that occurs is used.
+        unit: the seconds of the constant term, which is named after this time; None if there is no such term.
     """
     weights = _in_terms(one.row, terms)
     alone = next((name for name in solved_for if weights.get(name)), None)
@@ -73,16 +77,26 @@ def format_inequality(one: Inequality, terms: Mapping[str, Row], solved_for: Seq
         alone = next((name for name, weight in weights.items() if weight), None)
     if alone is None:
         return "never" if one.is_strict else "always"
+    constant = "" if unit is None else format_time(unit)
+    is_upper_limit = weights.get(constant, 0) < 0
     weight = weights.pop(alone)
     # weight * alone + rest <= 0. Dividing by a negative weight reverses the inequality.
     rest = {name: -other if weight > 0 else other for name, other in weights.items() if other}
     common = gcd(*rest.values())
-    if common % weight == 0 or (len(rest) == 1 and all(map(_seconds_of, rest))):
+    if common % weight == 0 or list(rest) == [constant]:
         common = abs(weight)
     sign = ("<" if weight > 0 else ">") + ("" if one.is_strict else "=")
-    left = _sum({alone: Fraction(abs(weight), common)})
-    right = _sum({name: Fraction(other, common) for name, other in rest.items()})
-    return f"{left} {sign.replace('<=', '≤').replace('>=', '≥')} {right}"
+    left = {alone: Fraction(abs(weight), common)}
+    right = {name: Fraction(other, common) for name, other in rest.items()}
+    time, remark = "", ""
+    if unit is not None and (count := left.get(constant) or right.get(constant)):
+        exact = abs(count) * unit
+        shown = printable_time(exact, floor if is_upper_limit else ceil)
+        time = format_time(shown)
+        if shown != exact:
+            remark = " (rounded down)" if is_upper_limit else " (rounded up)"
+    sign = sign.replace("<=", "≤").replace(">=", "≥")
+    return f"{_sum(left, constant, time)} {sign} {_sum(right, constant, time)}{remark}"
 
 
 def _in_terms(row: Row, terms: Mapping[str, Row]) -> dict[str, int]:
@@ -96,21 +110,19 @@ def _in_terms(row: Row, terms: Mapping[str, Row]) -> dict[str, int]:
     return weights
 
 
-def _seconds_of(term: str) -> Fraction | None:
-    """Return the value of the constant term, which is named as a time; None for an unknown."""
-    return exact_seconds(term, term, default_unit="s")
-
-
-def _sum(weights: Mapping[str, Fraction]) -> str:
+def _sum(weights: Mapping[str, Fraction], constant: str, time: str) -> str:
+    """Return a weighted sum of terms as text. ``time`` is the size of the term ``constant``, with its weight."""
     if not weights:
         return "0"
     words = ""
     for name, weight in sorted(weights.items(), key=lambda item: item[1] < 0):
         size = abs(weight)
-        if unit := _seconds_of(name):
-            term_text = format_time(size * unit)
+        if name == constant:
+            term_text = time
+        elif size == 1:
+            term_text = name
         else:
-            term_text = name if size == 1 else f"{_number(size)}·{name}"
+            term_text = f"{_number(size)}·{name}"
         if not words:
             words = f"-{term_text}" if weight < 0 else term_text
         else:

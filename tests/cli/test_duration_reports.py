@@ -1,9 +1,15 @@
 """What the commands print for a model whose timers have durations."""
 
+import base64
+import itertools
 import json
+import re
 import runpy
+import zlib
+from xml.etree import ElementTree
 
 import pytest
+from testkit.svg_boxes import words_of
 
 from everyway.testing import CounterexampleFound
 
@@ -176,6 +182,96 @@ def test_timing_solves_for_a_duration_that_is_marked_as_unknown(everyway, sessio
     command = ["timing", session(), "-p", "session-stays", "--losses", 2, "--delay", "0..200ms"]
     assert "evict > 9.2 s" in text(everyway(*command, "--timeout-of", "evict=unknown"))
     assert "NAME=unknown" in everyway.complaint(*command)
+
+
+@pytest.mark.parametrize(
+    ("options", "holds", "violated"),
+    [
+        ("--timeout-of evict=unknown --delay 0..0.4ms", "evict > 6.0004 s", "evict ≤ 6.0004 s"),
+        ("--timeout-of evict=unknown --timeout-of beat=1.0004s", "evict > 2.0008 s", "evict ≤ 2.0008 s"),
+        ("--timeout-of evict=unknown --timeout-of beat=12h", "evict > 24 h", "evict ≤ 24 h"),
+        (  # 20 s · 0.99 / (2 · 1.01) is 9.80198... s
+            "--timeout-of beat=unknown --timeout-of evict=20s --drift 1%",
+            "beat < 9.801 s (rounded down)",
+            "beat ≥ 9.802 s (rounded up)",
+        ),
+        (
+            f"--timeout-of evict=unknown --timeout-of beat={10 / 3}s",
+            "evict > 6.667 s (rounded up)",
+            "evict ≤ 6.666 s (rounded down)",
+        ),
+    ],
+)
+def test_a_border_is_exact_or_rounded_to_the_safe_side(everyway, session, options, holds, violated):
+    result = everyway("timing", session(), "-p", "session-stays", "--losses", 1, *options.split(), "--json")
+    report = json.loads(result.stdout)
+    assert (report["holds"], report["violated"]) == ([holds], [violated])
+
+
+def test_a_border_of_thousands_of_units_is_confirmed(everyway, session):
+    options = ["--crashes", 0, "--timeout-of", "evict=unknown", "--delay", "0..1ms", "--json"]
+    report = json.loads(everyway("timing", session(), "-p", "session-stays", *options).stdout)
+    assert report["border"] == [
+        {
+            "violated_at": "delay 0..1 ms, timeout of evict 3.001 s",
+            "holds_at": "delay 0..1 ms, timeout of evict 3.002 s",
+            "is_confirmed": True,
+        }
+    ]
+
+
+def test_a_title_counts_equal_faults(everyway, session):
+    report = text(everyway("check", session(('"45s"', '"8s"')), "--losses", 2))
+    assert "C.is_open = False, after 2 losses." in report
+
+
+@pytest.mark.xfail(
+    strict=True, reason="the advice is added by the examination of waits, which zones never reach"
+)
+def test_a_wait_beside_a_growing_counter_says_how_to_get_a_verdict(everyway, session):
+    model = session(
+        PINGS_WITH_A_PHASE,
+        ("is_odd: bool = volatile(False)", "beats: int = durable(0)"),
+        ("is_odd=not self.is_odd", "beats=self.beats + 1"),
+        ("[session_stays]", '[eventually(lambda w: not w["C"].is_open, name="closes")]'),
+    )
+    report = text(everyway("check", model, "--crashes", 0, "--bound", "A.beats=3"))
+    assert "? closes: undecided" in report
+    assert "for a verdict, cap what grows in its handler" in report
+
+
+A_DAY_LATER = (
+    ('"3s"', '"1s"'),
+    (
+        'return self.send("C", Beat())',
+        'if not self.has_sent:\n            return self.become(has_sent=True).send("C", Beat())',
+    ),
+    (
+        '    @timeout(after="1s")',
+        '    has_sent: bool = durable(False)\n\n    @timeout(after="1s", awaiting="id")',
+    ),
+)
+
+
+def test_long_times_have_natural_units_in_the_text_the_diagram_and_the_page(everyway, session, tmp_path):
+    model = session(*A_DAY_LATER, ('"45s"', '"24h"'))
+    diagram, page = tmp_path / "run.svg", tmp_path / "run.html"
+    report = text(everyway("check", model, "--crashes", 0, "--diagram", diagram, "--report", page))
+    assert "timers: beat 1 s, evict 24 h" in report
+    assert " 1 s 1 ● " in report
+    assert " 24 h 1 s > 3 " in report
+    assert {"1 s", "24 h 1 s"} <= {words for words, _ in words_of(ElementTree.parse(diagram).getroot())}
+    packed = re.search(r'id="data">([^<]+)<', page.read_text(encoding="utf-8"))[1]
+    [tab] = json.loads(zlib.decompress(base64.b64decode(packed)))["tabs"]
+    assert tab["times"] == ["1 s", "1 s", "24 h 1 s"]
+
+
+def test_a_time_with_many_units_covers_no_other_text_of_a_diagram(everyway, session, tmp_path):
+    diagram = tmp_path / "run.svg"
+    everyway("check", session(*A_DAY_LATER, ('"45s"', '"23h59m58s"')), "--crashes", 0, "--diagram", diagram)
+    words = words_of(ElementTree.parse(diagram).getroot())
+    assert {"23 h", "59 min", "59 s"} <= {one for one, _ in words}
+    assert not [(one, other) for (one, a), (other, b) in itertools.combinations(words, 2) if a.meets(b)]
 
 
 def test_a_run_names_a_tie_and_counts_in_minutes(everyway, session):

@@ -50,6 +50,8 @@ def test_every_spelling_has_its_value(parse, spellings):
     ("parse", "texts", "message"),
     [
         (parse_duration, ["", "soon", "nan", "1,5s", "1m30", "1 2", "1..2s", "1.2.3s"], "a single time"),
+        (parse_duration, ["1...2s", "1-2s"], "a single time"),
+        (parse_duration, ["1s 2s", "30s 1min"], "has two times"),
         (parse_duration, ["3weeks", "10k"], "has an unknown unit"),
         (parse_duration, ["-1", "-5min", "-inf"], "must be 0 or more"),
         (parse_count, ["", "many", "1.5", "1,5", "0,500", "1,0000", "1e-3", "5s", "1k1", "inf"], "a whole"),

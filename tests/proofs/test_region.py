@@ -32,7 +32,10 @@ def found(
 
 
 def words(parameters: Parameters, cell: Cell) -> set[str]:
-    return {format_inequality(one, parameters.terms, tuple(reversed(parameters.waits))) for one in cell}
+    return {
+        format_inequality(one, parameters.terms, tuple(reversed(parameters.waits)), parameters.unit)
+        for one in cell
+    }
 
 
 def broken(one: Region) -> list[set[str]]:

@@ -5,7 +5,15 @@ from __future__ import annotations
 import itertools
 
 from everyway.counterexamples.drawing.canvas import Canvas, escaped
-from everyway.counterexamples.drawing.layout import LINE_HEIGHT, PAD, SMALL_SIZE, STORY_SIZE
+from everyway.counterexamples.drawing.layout import (
+    LINE_HEIGHT,
+    PAD,
+    SMALL_SIZE,
+    STORY_SIZE,
+    TIME_LINE_HEIGHT,
+    TIME_SIZE,
+    time_lines,
+)
 from everyway.counterexamples.drawing.theme import THEMES, ThemeName
 from everyway.counterexamples.trace import Kind, Trace
 from everyway.counterexamples.wording.metrics import text_width, wrapped
@@ -151,7 +159,12 @@ class _Painter:
         ]
         boxes = [(one, self._box_lines(one)) for one in step.accesses[:MAX_ACCESSES]]
         heights = [LINE_HEIGHT * len(content) + 12 for _, content in boxes]
-        height = max(LINE_HEIGHT * len(lines) + 14, sum(heights) + 8, 40)
+        times = []
+        if traced.time and traced.time != self.trace.steps[step.number - 2].time:
+            times = time_lines(format_time(traced.time, self.unit))
+        height = max(
+            LINE_HEIGHT * len(lines) + 14, sum(heights) + 8, 40 + 2 * TIME_LINE_HEIGHT * len(times[1:])
+        )
         middle = top + height / 2
         if traced.kind is Kind.RESTART:
             self.down.discard(step.actor)
@@ -164,8 +177,8 @@ class _Painter:
         )
         ink = theme.background if is_marked else theme.fault if is_red else theme.soft
         canvas.text(PAD + 12, middle + 3.8, str(step.number), SMALL_SIZE, ink, bold=True)
-        if traced.time and traced.time != self.trace.steps[step.number - 2].time:
-            canvas.text(PAD + 12, middle + 20, format_time(traced.time, self.unit), 9.5, theme.soft)
+        for index, line in enumerate(times):
+            canvas.text(PAD + 12, middle + 20 + TIME_LINE_HEIGHT * index, line, TIME_SIZE, theme.soft)
         for index, (line, size, ink) in enumerate(lines):
             y = middle + 4.3 + LINE_HEIGHT * (index - (len(lines) - 1) / 2)
             canvas.text(_TEXT_LEFT, y, line, size, ink, "start")
