@@ -23,6 +23,8 @@ class StopReason(StrEnum):
     """The engine has used the work that it was given. Another one may then take over."""
     NOT_REDUCIBLE = "not_reducible"
     """The engine does not apply to the check. Another one then takes over."""
+    GAVE_UP = "gave_up"
+    """A search over zones has made way for another one of the same check. No report ends with this reason."""
     WALKS = "walks"
     """A simulation took all its walks."""
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
@@ -29,15 +31,28 @@ class Reachability:
     def predecessors(self, is_seed: Mask) -> Numbers:
         """Return each state's predecessor on a shortest path from a seed, or ``SEED``, or ``UNREACHED``."""
         found = np.where(is_seed, SEED, UNREACHED)
+        for _ in self._levels(is_seed, found):
+            pass
+        return found
+
+    def distances(self, is_seed: Mask) -> Numbers:
+        """Return each state's number of edges from a seed; -1 if it is not reached."""
+        found = np.full(len(is_seed), -1, np.int64)
+        for distance, states in enumerate(self._levels(is_seed, np.where(is_seed, SEED, UNREACHED))):
+            found[states] = distance
+        return found
+
+    def _levels(self, is_seed: Mask, predecessors: Numbers) -> Iterator[Numbers]:
+        """Yield the states at each distance from the seeds, and fill in their ``predecessors``."""
         frontier = np.flatnonzero(is_seed)
         while len(frontier):
+            yield frontier
             counts = self._offsets[frontier + 1] - self._offsets[frontier]
             shifts = self._offsets[frontier + 1] - np.cumsum(counts)
             targets = self._targets[np.arange(counts.sum()) + np.repeat(shifts, counts)]
-            is_new = found[targets] == UNREACHED
-            found[targets[is_new]] = np.repeat(frontier, counts)[is_new]
+            is_new = predecessors[targets] == UNREACHED
+            predecessors[targets[is_new]] = np.repeat(frontier, counts)[is_new]
             frontier = np.unique(targets[is_new])
-        return found
 
     def mark_from(self, state: int, is_marked: Mask) -> None:
         """Mark all that a state reaches. Whatever a marked state reaches must be marked already."""

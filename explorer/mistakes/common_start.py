@@ -5,10 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from everyway.explorer.engine import Explored
-from everyway.language.action import Kind
 from everyway.language.finding import Finding
 from everyway.language.semantics.time_mode import TimeMode
-from everyway.language.semantics.timeouts.due_timeouts import timer_of
 from everyway.language.world import Timer
 
 COMMON_START = Finding(
@@ -20,17 +18,13 @@ COMMON_START = Finding(
 
 def common_start(search: Explored) -> Iterator[Finding]:
     """Yield the assumption if two nodes have a timer that runs from the start, fires, and is started again."""
-    if search.timed_steps is None:
+    steps = search.timed_steps
+    if steps is None or steps.clocks.system.time_mode is TimeMode.DURATIONS:
         return
-    clocks, steps = search.timed_steps
-    if clocks.system.time_mode is TimeMode.DURATIONS:
-        return
-    first = {timer for world in clocks.system.initial() for timer in clocks.running_at_nodes(world)}
-    fired: set[Timer] = set()
-    restarted: set[object] = set()
-    for before, action, after in steps if len({timer.node for timer in first}) > 1 else ():
-        if action.kind is Kind.TIMEOUT:
-            fired.add(timer_of(action))
-        restarted.update(timer for timer, is_reset in clocks.timers_after(before, action, after) if is_reset)
-    if len({timer.node for timer in first & fired & restarted}) > 1:
+    running = {timer for world in steps.clocks.system.initial() for timer in steps.clocks.running(world)}
+    first = [timer for timer in running if isinstance(timer, Timer)]
+    if (
+        len({timer.node for timer in first}) > 1
+        and len({one.node for one in first if steps.is_periodic(one)}) > 1
+    ):
         yield COMMON_START

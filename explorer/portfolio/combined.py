@@ -39,6 +39,8 @@ class CombinedSearch(Explored):
         self.statistics.seconds = seconds
         self.statistics.engine_note = "; ".join(history.notes)
         self.cut_waits = self._main.cut_waits
+        self.covers_waiting_timers = self._main.covers_waiting_timers
+        self.difference = next(filter(None, (result.search.difference for result in history.results)), "")
         for other in self._others:
             self._add_occurrences(other)
 

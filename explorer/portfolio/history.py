@@ -39,6 +39,7 @@ class SearchSummary(Explored):
         summary = cls(search.limit_description, verdicts, search.time_limit.try_call(search.growth))
         summary.statistics = search.statistics
         summary.stopped_by = search.stopped_by
+        summary.difference = search.difference
         summary.time_limit = search.time_limit
         summary._is_over_approximation = search.is_over_approximation
         return summary

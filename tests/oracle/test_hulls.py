@@ -9,17 +9,18 @@ from testkit.random_timed_cases import random_case, random_liveness_case
 
 from everyway import Limits, Outcome, check
 from everyway.explorer import Check
-from everyway.explorer.engines.timed import series
-from everyway.explorer.engines.timed.hulls import HullSearch
+from everyway.explorer.engines.timed import reachable, stores
 from everyway.explorer.engines.timed.search import TimedSearch
+from everyway.explorer.engines.timed.stores import Merging
+from everyway.explorer.engines.timed.zone_search import Strategy
 
 SEEDS = st.integers(0, 1_000_000)
 LIMITS = Limits(max_states=1_000)
 
 
-def outcomes(case, min_zones):
+def outcomes(case, min_zones, many_rounds=reachable.MANY_ROUNDS):
     """Return the outcome of each promise if hulls are tried from that many zones on. Each run is replayed."""
-    with mock.patch.multiple(series, MIN_ZONES=min_zones, ZONES_PER_WORLD=0):
+    with mock.patch.multiple(reachable, MIN_ZONES=min_zones, MANY_ROUNDS=many_rounds, ZONES_PER_WORLD=0):
         report = check(case.model, limits=LIMITS, **case.options)
     assume(report.is_complete)
     for verdict in report.verdicts:
@@ -28,22 +29,26 @@ def outcomes(case, min_zones):
     return {verdict.property.name: verdict.outcome for verdict in report.verdicts}
 
 
-@tried(6, 200, seed=SEEDS)
-def test_a_hull_includes_every_exact_zone_of_its_location(seed):
+@tried(6, 200, seed=SEEDS, merging=st.sampled_from([Merging.HULL, Merging.WIDENED_HULL]))
+def test_a_hull_includes_every_exact_zone_of_its_location(seed, merging):
     case = random_case(seed)
     prepared = Check.of(case.model, [], **case.options)
     exact = TimedSearch(prepared.system, prepared.timing, limits=LIMITS).run()
-    hulls = HullSearch(prepared.system, prepared.timing, limits=LIMITS, graph=exact.graph).run()
+    hulls = TimedSearch(
+        prepared.system, prepared.timing, limits=LIMITS, table=exact.table, strategy=Strategy(merging)
+    )
+    with mock.patch.object(stores, "GROWTHS_BEFORE_WIDENING", 1):
+        hulls.run()
     assume(hulls.is_complete)
-    for location, zones in exact.passed.items():
-        [hull] = hulls.passed[location]
+    for location, zones in exact.store.passed.items():
+        [hull] = hulls.store.passed[location]
         assert all(zone.is_within(hull) for zone in zones), str(case)
 
 
-@tried(6, 200, seed=SEEDS)
-def test_hulls_change_no_verdict_on_safety_or_goals(seed):
+@tried(6, 200, seed=SEEDS, many_rounds=st.sampled_from([-1, reachable.MANY_ROUNDS]))
+def test_hulls_change_no_verdict_on_safety_or_goals(seed, many_rounds):
     case = random_case(seed)
-    assert outcomes(case, min_zones=0) == outcomes(case, min_zones=LIMITS.max_states), str(case)
+    assert outcomes(case, 0, many_rounds) == outcomes(case, min_zones=LIMITS.max_states), str(case)
 
 
 @tried(4, 200, seed=SEEDS)

@@ -9,28 +9,31 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from everyway.explorer.control import prices
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action
 
 from .location import Location
+from .plain_table import PlainTable
 from .search import TimedSearch
 from .zone import Zone
+from .zone_search import ZoneSearch
 
 Zones = dict[Location, list[Zone]]
 TRANSITIONS_PER_STATE = 5
 """Limits the transitions of a continuation too: with any number of duplicates, a zone has ever more of them."""
 
 
-def ways_out(search: TimedSearch, prop: Property, max_states: int) -> list[tuple[Action, ...]] | None:
+def ways_out(search: ZoneSearch, prop: Property, max_states: int) -> list[tuple[Action, ...]] | None:
     """Return the ways out before each step of a property's counterexample; None if that takes too many states.
 
     Faults and dropped messages are excluded: they prevent a violation only by using up a budget.
     """
     if prop not in search.properties or search.properties.index(prop) not in search.found:
         return None  # another engine has found the counterexample
-    states_left, max_transitions = max_states, TRANSITIONS_PER_STATE * max_states
+    states_left, max_work = max_states, prices.ZONE_TRANSITION * TRANSITIONS_PER_STATE * max_states
     states, edges = search.way_of(search.properties.index(prop))
     safe: Zones = {}
     doomed: Zones = {}
@@ -40,7 +43,7 @@ def ways_out(search: TimedSearch, prop: Property, max_states: int) -> list[tuple
     found = []
     for (location, zone), taken in zip(states, edges, strict=False):
         fates: dict[tuple[Action, Any], bool] = {}
-        for edge, after in search.followed(location, zone):
+        for edge, after in search.zones.successors(location, zone):
             step = (edge.action, edge.target.world)
             is_spending = edge.action.is_fault or edge.action.kind.effects.discards
             if is_spending or edge.target.world in (location.world, taken.target.world):
@@ -48,15 +51,13 @@ def ways_out(search: TimedSearch, prop: Property, max_states: int) -> list[tuple
             # A step may lead to several zones, and is a way out only if all of them are safe.
             if fates.get(step, True):
                 left = Limits(max_states=max(states_left, 0))
-                rest = _Continuation(
-                    search, prop, (edge.target, after), safe, doomed, left, max_transitions
-                ).run()
+                rest = _Continuation(search, prop, (edge.target, after), safe, doomed, left, max_work).run()
                 states_left -= rest.statistics.states
                 if rest.found:
                     for place, values in rest.way_of(0)[0]:
                         doomed.setdefault(place, []).append(values)
                 elif rest.is_complete:
-                    safe.update(rest.passed)
+                    safe.update(rest.store.passed)
                 else:
                     return None
                 fates[step] = not rest.found and not is_broken_by(prop, location.world, *step)
@@ -69,24 +70,24 @@ class _Continuation(TimedSearch):
 
     def __init__(
         self,
-        search: TimedSearch,
+        search: ZoneSearch,
         prop: Property,
         begins: tuple[Location, Zone],
         safe: Zones,
         doomed: Zones,
         limits: Limits,
-        max_transitions: int,
+        max_work: float,
     ) -> None:
         super().__init__(
             search.system,
-            search.timing,
+            search.bounds.timing,
             (prop,),
             limits=limits,
             stop_when_decided=True,
-            max_transitions=max_transitions,
-            graph=search.graph,
+            max_work=max_work,
+            table=PlainTable(search.graph),
         )
-        self.passed = {place: list(zones) for place, zones in safe.items()}
+        self.store.passed = {place: list(zones) for place, zones in safe.items()}
         self._begins, self._doomed = begins, doomed
 
     def _starts(self) -> Iterator[tuple[Location, Zone]]:
@@ -96,7 +97,7 @@ class _Continuation(TimedSearch):
         """Skip the check of initial states, as this search begins in the middle of a run."""
 
     def _judge_world(self, number: int, world: Any) -> None:
-        node = self._nodes[number]
+        node = self.nodes[number]
         if any(other.is_within(node.zone) for other in self._doomed.get(node.location, ())):
             self.found[0] = (number, None, None)
         else:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from everyway.explorer.check import Check
@@ -9,22 +10,22 @@ from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.machinery.property import Property
 
 if TYPE_CHECKING:
-    from everyway.explorer.engines.timed.search import TimedSearch
+    from everyway.explorer.engines.timed.zone_search import ZoneSearch
 
 
-class ZoneEngine(SearchEngine["TimedSearch"]):
+class ZoneEngine(SearchEngine["ZoneSearch"]):
     """Searches zones, or their convex hulls. With ``reduce``, it skips a zone that an earlier one simulates."""
 
     name = "the zone search"
 
-    def search(self, check: Check, allowance: Allowance) -> TimedSearch:
+    def search(self, check: Check, allowance: Allowance) -> ZoneSearch:
         """Search a check that has time bounds."""
-        from everyway.explorer.engines.timed.series import SearchSeries
+        from everyway.explorer.engines.timed.series import decide_timed
 
-        return SearchSeries(check, allowance, simulates=check.reduce).decide()
+        return decide_timed(check, allowance, simulates=check.reduce)
 
 
-class CoveringEngine(SearchEngine["TimedSearch"]):
+class CoveringEngine(SearchEngine["ZoneSearch"]):
     """Also skips a zone if an earlier one has the same nodes and more messages. Its runs are not the shortest."""
 
     name = "the covering search"
@@ -44,12 +45,15 @@ class CoveringEngine(SearchEngine["TimedSearch"]):
             return "covering does not keep track of depth"
         return "" if prop is None or prop.kind in PRESERVED_KINDS else NOT_PRESERVED
 
-    def search(self, check: Check, allowance: Allowance) -> TimedSearch:
+    def search(self, check: Check, allowance: Allowance) -> ZoneSearch:
         """Search a check that has time bounds."""
         from everyway.explorer.engines.timed.covering import CoveringSearch
-        from everyway.explorer.engines.timed.series import SearchSeries
+        from everyway.explorer.engines.timed.runner import SearchRunner
 
-        return SearchSeries(check, allowance, simulates=True).run(CoveringSearch, check.properties)
+        assert check.timing is not None
+        return SearchRunner(check, allowance).run(
+            partial(CoveringSearch, check.system, check.timing, check.properties)
+        )
 
 
 ZONES = ZoneEngine()

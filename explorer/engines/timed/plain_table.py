@@ -1,0 +1,100 @@
+"""Numbers the locations and the actions of a search in Python, for its ``StepGraph``."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable
+from functools import cache
+from typing import Generic, TypeVar
+
+import numpy as np
+
+from everyway.explorer.liveness.reachability import Mask, Numbers
+from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.language.action import Action
+from everyway.language.time.timing import AnyTimer
+from everyway.language.world import World
+
+from .location import Edge, Location, LocationGraph
+from .step_graph import TimerBits
+
+T = TypeVar("T", bound=Hashable)
+
+
+class Numbered(Generic[T]):
+    """Values in the order of their first use."""
+
+    def __init__(self) -> None:
+        self.values: list[T] = []
+        self._numbers: dict[T, int] = {}
+
+    def number_of(self, value: T) -> int:
+        """Return the position of a value; a new one gets the next."""
+        number = self._numbers.setdefault(value, len(self.values))
+        if number == len(self.values):
+            self.values.append(value)
+        return number
+
+    def numbers_of(self, values: Iterable[T]) -> Numbers:
+        """Return the position of each of some values."""
+        return np.fromiter(map(self.number_of, values), np.int64)
+
+
+class PlainTable:
+    """The ``LocationTable`` of a graph in Python. Its sets of timers are Python integers, so any number fits."""
+
+    def __init__(self, graph: LocationGraph) -> None:
+        self.graph = graph
+        self.bits = TimerBits()
+        self.locations = Numbered[Location]()
+        self.actions = Numbered[Action]()
+        self._worlds = Numbered[World]()
+        self._ended: dict[Edge, int] = {}
+
+    def action(self, number: int) -> Action:
+        """Return the action with a number."""
+        return self.actions.values[number]
+
+    def location(self, number: int) -> Location:
+        """Return the location with a number."""
+        return self.locations.values[number]
+
+    def _decoded(self, locations: Numbers) -> Iterable[Location]:
+        return map(self.location, locations.tolist())
+
+    def worlds(self, locations: Numbers) -> Numbers:
+        """Return numbers that are equal for the locations with equal worlds."""
+        return self._worlds.numbers_of(location.world for location in self._decoded(locations))
+
+    def running(self, locations: Numbers) -> Numbers:
+        """Return the set of running timers in each location."""
+        timers = self.graph.clocks.timers
+        return np.array(
+            [self.bits.pack(timers.all_running(one.world)) for one in self._decoded(locations)], object
+        )
+
+    def ended(self, source: Location, edge: Edge) -> int:
+        """Return the set of running timers that an edge stops or restarts."""
+        if edge not in self._ended:
+            timers = self.graph.clocks.timers.ended_by(source.world, edge.action, edge.target.world)
+            self._ended[edge] = self.bits.pack(timers)
+        return self._ended[edge]
+
+    def durations(self, locations: Numbers, timer: AnyTimer) -> tuple[Numbers, Numbers]:
+        """Return a timer's minimum and maximum in each location, in ticks; -1 without a clock, or without a maximum."""
+        found = np.full((2, len(locations)), -1, np.int64)
+        for position, location in enumerate(self._decoded(locations)):
+            if timer in location.timers:
+                low, high = self.graph.clocks.bounds.ticks(location.rule_of(timer))
+                found[:, position] = low, -1 if high is None else high
+        return found[0], found[1]
+
+    def marked(self, prop: Property, locations: Numbers) -> Mask:
+        """Return in which locations a goal or an atom is true, or an invariant is violated."""
+
+        @cache
+        def is_marked(world: World) -> bool:
+            if prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER):
+                return prop.is_premise_met(world) and prop.judge(world) is not None
+            return prop.judge(world) is None
+
+        return np.array([is_marked(location.world) for location in self._decoded(locations)], np.bool_)
