@@ -1,0 +1,115 @@
+"""The command that tests a fix, and the verdict, are about the run that the automatic search has drawn."""
+
+import math
+
+from attrs import evolve, frozen
+
+from everyway import (
+    Message,
+    Process,
+    Protocol,
+    always,
+    choice,
+    climb,
+    durable,
+    on,
+    restart,
+    timeout,
+    volatile,
+)
+from everyway.api.shown_breaks import break_to_show
+from everyway.automatic.frontier.frontier import Combination
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import recheck_command
+
+
+class Charge(Message): ...
+
+
+class Charged(Message): ...
+
+
+@frozen
+class Client(Process):
+    status: str = durable("new")
+    attempt: int = durable(1)
+    is_backing_off: bool = volatile(False)
+
+    @choice
+    def pay(self):
+        if self.status == "new":
+            return self.become(status="pending").call("provider", Charge())
+
+    @on(Charged)
+    def finish(self):
+        return self.become(status="paid")
+
+    @timeout(after="30s", awaiting="calls")
+    def back_off(self):
+        return self.become(status="failed") if self.attempt == 5 else self.become(is_backing_off=True)
+
+    @timeout(after="1..8s")
+    def retry(self):
+        if self.is_backing_off:
+            return self.become(is_backing_off=False, attempt=self.attempt + 1).call("provider", Charge())
+
+    @restart
+    def resume(self):
+        if self.status == "pending":
+            return self.back_off()
+
+
+@frozen
+class Provider(Process):
+    can_crash = False
+    has_key: bool = durable(False)
+    charges: int = durable(0)
+
+    @on(Charge)
+    def charge(self):
+        return self.become(has_key=True, charges=self.charges + (not self.has_key)).answer(Charged())
+
+    @timeout(after="24h", awaiting="id")
+    def forget_key(self):
+        if self.has_key:
+            return self.become(has_key=False)
+
+
+@always
+def charged_once(world):
+    return world["provider"].charges <= 1
+
+
+class Payment(Protocol):
+    """A crash with a restart outlasts the key, and so does a partition, which counts as fewer faults."""
+
+    def nodes(self):
+        return {"client": Client(), "provider": Provider()}
+
+    def promises(self):
+        return [charged_once]
+
+
+def test_whichever_bug_was_drawn_leads_the_report():
+    found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+    endings = [
+        (recheck_command(drawn, ["pay.py"], "", math.inf), describe_outcome(drawn))
+        for drawn in (evolve(found, printed=bug) for bug in found.mistakes)
+    ]
+    assert endings == [
+        (
+            "everyway check pay.py --partitions 1 -p charged-once",
+            'Bug found: 1 partition breaks "charged once".',
+        ),
+        (
+            "everyway check pay.py --crashes 1 --restarts 1 -p charged-once",
+            'Bug found: 1 crash with restart breaks "charged once".',
+        ),
+    ]
+
+
+def test_a_drawn_bug_leads_the_report_even_if_fewer_of_its_faults_suffice():
+    found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+    smallest = found.mistakes[0]
+    drawn = evolve(smallest, combination=Combination({"partitions": 1, "losses": 1}))
+    assert break_to_show(evolve(found, printed=drawn)) is drawn
