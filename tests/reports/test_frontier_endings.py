@@ -186,9 +186,9 @@ def test_a_known_limit_says_whether_it_remains_after_a_restart(kind, printer, cl
 
 
 @pytest.mark.parametrize(
-    ("name", "subject"), [("printed", 'the failure of "printed"'), ("printed " * 12 + "at last", "a failure")]
+    ("name", "subject"), [("done", 'the failure of "done"'), ("printed " * 12 + "at last", "a failure")]
 )
-def test_a_shortened_ending_keeps_the_failed_recovery(name, subject):
+def test_a_shortened_ending_keeps_the_failed_recovery_and_the_conclusion(name, subject):
     class Office(Protocol):
         assumes = (assume(name, crashes=0),)
 
@@ -198,11 +198,11 @@ def test_a_shortened_ending_keeps_the_failed_recovery(name, subject):
         def promises(self):
             return [eventually(lambda world: world["printer"].is_printed, name=name)]
 
-    found = search(Office())
-    found = evolve(found, is_quick=True, kinds=(*found.kinds, "wipes"))
-    assert describe_ending(found) == (
-        f"Partly checked: wipes are undecided; known limit: {subject} remains after 1 crash with restart. "
-        "--quick skipped mixed faults."
+    found = evolve(search(Office()), is_quick=True)
+    assert "remains after 1 crash with restart; no unexpected violation was found." in describe_ending(found)
+    assert describe_ending(evolve(found, kinds=(*found.kinds, "wipes"))) == (
+        f"Partly checked: no bug found, but wipes are undecided; known limit: {subject} remains after 1 crash "
+        "with restart. --quick skipped mixed faults."
     )
 
 

@@ -165,7 +165,7 @@ def test_a_declared_limit_does_not_hide_the_run_with_a_restart(monkeypatch):
     assert result.exit_code == 0, text
     assert "! ends: violated by 1 crash with restart" in text
     assert text.rpartition("Known limit: ")[2].startswith(
-        'the failure of "ends" remains after 1 crash with restart.'
+        'the failure of "ends" remains after 1 crash with restart; no unexpected violation was found.'
     )
 
 
