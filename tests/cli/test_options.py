@@ -236,6 +236,43 @@ def test_a_class_that_is_not_a_model_is_a_usage_error(everyway, counting):
     assert "frozen cannot be checked" in everyway.complaint("check", f"{counting}:frozen")
 
 
+def with_variants(counting, *names):
+    """Return a file that has nothing but these variants of its neighbour's model."""
+    classes = "".join(f"class {name.title()}(Counting):\n    variant = {name!r}\n\n" for name in names)
+    path = counting.with_name("variants.py")
+    path.write_text(f"from counting import Counting\n\n{classes}")
+    return path
+
+
+@pytest.mark.parametrize("selection", [[], ["--variant", "hasty"]])
+@pytest.mark.parametrize("suffix", ["", ":Hasty"])
+def test_the_only_variant_in_a_file_is_checked(everyway, counting, suffix, selection):
+    report = checked(everyway, f"{with_variants(counting, 'hasty')}{suffix}", *selection, "--max-states", "9")
+    assert report["model"]["title"] == "counting (hasty)"
+
+
+def test_a_subclass_of_a_library_variant_is_checked(everyway, tmp_path):
+    (tmp_path / "mine.py").write_text(
+        "from everyway.models.two_phase_commit import TwoPhaseCommit\n\n"
+        "class Mine(TwoPhaseCommit.variants()['as-noted']): ...\n"
+    )
+    assert everyway("check", tmp_path / "mine.py", "--crashes", 0, "-p", "agreement").exit_code == 0
+
+
+def test_several_variants_in_a_file_need_a_name(everyway, counting):
+    path = with_variants(counting, "hasty", "slow")
+    assert "several classes that can be checked: Hasty, Slow" in everyway.complaint("check", path)
+    assert (
+        checked(everyway, path, "--variant", "slow", "--max-states", "9")["model"]["title"]
+        == "counting (slow)"
+    )
+
+
+def test_a_variant_that_the_file_lacks_is_refused(everyway, counting):
+    error = everyway.complaint("check", with_variants(counting, "hasty"), "--variant", "hastyy")
+    assert "Did you mean 'hasty'?" in error
+
+
 def test_several_classes_need_a_name(everyway, counting):
     counting.write_text(counting.read_text() + "\n\nclass Another(Counting):\n    pass\n")
     error = everyway.complaint("check", counting)
