@@ -408,6 +408,31 @@ def test_a_banner_that_resembles_a_header_starts_no_table(tmp_path):
     assert_verdicts(lambda steps: banner + "".join(f"{logfmt(step)}\n" for step in steps), tmp_path)
 
 
+def test_a_banner_above_json_lines_with_as_many_commas_starts_no_table():
+    text = 'Logging node, event\n{"node": "C", "event": "start"}\n{"node": "C", "event": "stop"}\n'
+    assert [one.values.get("event") for one in RecordReader().read(text, "run.log")] == [
+        None,
+        "start",
+        "stop",
+    ]
+
+
+@pytest.mark.parametrize("line", [json.dumps, logfmt])
+@pytest.mark.parametrize("filler", ["x", '  File "app.py", line 12, in run\n'])
+def test_the_first_row_of_a_table_may_be_very_long(line, filler, tmp_path):
+    def export(steps):
+        messages = [filler * (12_000 // len(filler)), *map(line, steps)]
+        return table([{"host": "a", "@message": message, "@logStream": "shop"} for message in messages])
+
+    assert_verdicts(export, tmp_path)
+
+
+def test_a_first_column_of_json_messages_with_their_newlines_is_a_table(tmp_path):
+    assert_verdicts(
+        lambda steps: table([{"message": f"{json.dumps(step)}\n", "host": "a"} for step in steps]), tmp_path
+    )
+
+
 def test_a_banner_above_a_line_of_the_same_width_starts_no_table(tmp_path):
     banner = "Starting P1 ...\nSubscribed to order, event, payment\nConnected to C, P1, P2\n"
     assert_verdicts(lambda steps: banner + "".join(f"{logfmt(step)}\n" for step in steps), tmp_path)
