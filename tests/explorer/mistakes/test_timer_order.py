@@ -276,6 +276,94 @@ def test_a_repeated_call_is_a_retry(calls_at_once):
     ]
 
 
+@frozen
+class Payer(Process):
+    has_asked: bool = durable(False)
+
+    @choice
+    def pay(self):
+        if not self.has_asked:
+            return self.become(has_asked=True).call("api", Refresh())
+
+    @on(Tokens)
+    def finish(self):
+        return self.stay()
+
+    @timeout(awaiting="calls")
+    def give_up(self):
+        return self.stay()
+
+
+@frozen
+class Gateway(Process):
+    @on(Refresh)
+    def forward(self):
+        return self.call("bank", Refresh())
+
+    @on(Tokens)
+    def report(self):
+        return self.answer(Tokens())
+
+    @timeout(awaiting="calls")
+    def fail(self):
+        return self.answer(Tokens())
+
+
+@frozen
+class Bank(Process):
+    @on(Refresh)
+    def charge(self):
+        return self.answer(Tokens())
+
+
+def test_a_call_that_is_never_repeated_is_named_instead_of_retries():
+    report = check(design(client=Payer(), api=Gateway(), bank=Bank()), ANYTHING, losses=1)
+    assert orders(report) == [f"give_up outlasts fail of api{REMEDY}"]
+
+
+@frozen
+class Booker(Node):
+    counts: bool
+    tries: int = durable(0)
+
+    @choice
+    def begin(self):
+        if not self.tries:
+            return self.become(tries=1).send("shop", Refresh())
+
+    @timeout(awaiting=lambda node: "shop")
+    def retry(self):
+        if 0 < self.tries < 3:
+            return self.become(tries=self.tries + self.counts).send("shop", Refresh())
+
+
+@frozen
+class Shop(Node):
+    seats: int = durable(0)
+
+    @on(Refresh)
+    def reserve(self):
+        return self.become(seats=min(self.seats + 1, 2))
+
+    @timeout(awaiting="id")
+    def expire(self):
+        if self.seats:
+            return self.become(seats=0)
+
+
+@pytest.mark.parametrize(
+    ("counts", "outcome", "expected"),
+    [
+        (False, Outcome.VIOLATED, "retry fires before expire of shop, which would have kept 'one seat'"),
+        (True, Outcome.HOLDS, "retry outlasts expire of shop"),
+    ],
+)
+def test_a_counted_retry_misses_a_double_booking_and_the_report_says_so(counts, outcome, expected):
+    one_seat = always(lambda world: world["shop"].seats < 2, name="one seat")
+    report = check(design(client=Booker(counts), shop=Shop()), one_seat, deadlock=False)
+    assert (report.outcome, orders(report)) == (outcome, [expected + REMEDY])
+
+
 @pytest.mark.parametrize(
     ("timer", "expected"),
     [
