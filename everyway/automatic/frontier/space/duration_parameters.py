@@ -1,0 +1,56 @@
+"""Recognises the parameters that are durations. Another duration is another design, and no larger instance."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from attrs import astuple
+
+from everyway.explorer.search import StateSearch
+from everyway.language import Faults, Model, Protocol, System, World
+from everyway.language.arguments import with_parameters
+from everyway.language.handler import handlers_of
+from everyway.language.time.timing import has_durations
+from everyway.support.duration import Interval
+
+PROBED_STATES = 500
+"""A parameter counts as a mere duration if it changes nothing else in this many states without time."""
+PROBED_FAULTS = Faults(crashes=1, restarts=1, suspicions=1)
+"""With these faults, every kind of handler runs."""
+
+
+def is_duration(model: Model, name: str, usual: int) -> bool:
+    """Return whether a parameter changes a duration, but no step and no other field, near its usual value."""
+    if not isinstance(model, Protocol) or not (has_durations(model) or model.declared_timing()):
+        return False
+    for value in (usual + 1, usual - 1, usual + 2, usual + 3):  # a duration such as ttl // 3 changes in steps
+        with suppress(Exception):  # the model may not support this value
+            other = with_parameters(model, {name: value})
+            if model.declared_timing() != other.declared_timing() or _durations(model) != _durations(other):
+                return _untimed_behaviour(model) == _untimed_behaviour(other)
+    return False
+
+
+def _durations(model: Protocol) -> list[Interval | None]:
+    nodes = System(model).start.values()
+    return [handler.duration(node) for node in nodes for handler in handlers_of(type(node))]
+
+
+def _untimed_behaviour(model: Protocol) -> list[object]:
+    """Return the step to each of the first states, and the values in which that state differs from the start.
+
+    Unchanged values are left out, because the field that holds the parameter is among them.
+    """
+    system = System(model, PROBED_FAULTS, timeouts="early")
+    search = StateSearch(lambda world: list(system.steps(world)), max_states=PROBED_STATES)
+    search.run(system.initial(), "bfs")
+    first = _values(search.states[0])
+    behaviour: list[object] = [system.roster.names]
+    for world, (source, action) in zip(search.states, search.arrivals, strict=True):
+        changed = [new for old, new in zip(first, _values(world), strict=True) if new != old]
+        behaviour.append((source, action and (action.node, action.handler), changed))
+    return behaviour
+
+
+def _values(world: World) -> list[object]:
+    return [world.cells, *(value for node in world for value in astuple(node, recurse=False))]
