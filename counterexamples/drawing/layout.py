@@ -43,7 +43,6 @@ from .annotations import step_notes
 
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""
-TIME_SIZE, TIME_LINE_HEIGHT = 9.5, 10.5
 _MAX_TIME_CHARACTERS = 9
 """The length of a time that fits on one line below the number of a step."""
 STORY_WIDTH = 324.0
@@ -205,7 +204,7 @@ class Layout:
             height = max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if is_spacious else 2))
             if at:  # the step's number stays in the middle, with its time below
                 further_lines = time_lines(self.times[at - 1])[1:]
-                height = max(height, ROW_HEIGHT + 2 * TIME_LINE_HEIGHT * len(further_lines))
+                height = max(height, ROW_HEIGHT + 2 * LINE_HEIGHT * len(further_lines))
             heights.append(height + (self._room_below(at) if at else 0))
         return tuple(itertools.accumulate([*heights, ROW_HEIGHT], initial=first))
 

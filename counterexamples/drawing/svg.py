@@ -28,8 +28,6 @@ from .layout import (
     STOPPED_HEIGHT,
     STORY_SIZE,
     STORY_WIDTH,
-    TIME_LINE_HEIGHT,
-    TIME_SIZE,
     TRACK_SPACING,
     Layout,
     Mark,
@@ -163,7 +161,7 @@ class _Painter:
             )
             canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
             for index, line in enumerate(time_lines(time)):
-                canvas.text(PAD + 12, y + 15 + TIME_LINE_HEIGHT * index, line, TIME_SIZE, theme.soft)
+                canvas.text(PAD + 12, y + 15 + LINE_HEIGHT * index, line, 9.5, theme.soft)
             source = layout.sources[step.number - 1]
             self._lines(PAD + 34, y - LINE_HEIGHT * len(source) / 2, lines, theme.ink, who=step.node or "")
             if is_ringed:

@@ -5,15 +5,7 @@ from __future__ import annotations
 import itertools
 
 from everyway.counterexamples.drawing.canvas import Canvas, escaped
-from everyway.counterexamples.drawing.layout import (
-    LINE_HEIGHT,
-    PAD,
-    SMALL_SIZE,
-    STORY_SIZE,
-    TIME_LINE_HEIGHT,
-    TIME_SIZE,
-    time_lines,
-)
+from everyway.counterexamples.drawing.layout import LINE_HEIGHT, PAD, SMALL_SIZE, STORY_SIZE, time_lines
 from everyway.counterexamples.drawing.theme import THEMES, ThemeName
 from everyway.counterexamples.trace import Kind, Trace
 from everyway.counterexamples.wording.metrics import text_width, wrapped
@@ -162,9 +154,7 @@ class _Painter:
         times = []
         if traced.time and traced.time != self.trace.steps[step.number - 2].time:
             times = time_lines(format_time(traced.time, self.unit))
-        height = max(
-            LINE_HEIGHT * len(lines) + 14, sum(heights) + 8, 40 + 2 * TIME_LINE_HEIGHT * len(times[1:])
-        )
+        height = max(LINE_HEIGHT * len(lines) + 14, sum(heights) + 8, 40 + 2 * LINE_HEIGHT * len(times[1:]))
         middle = top + height / 2
         if traced.kind is Kind.RESTART:
             self.down.discard(step.actor)
@@ -178,7 +168,7 @@ class _Painter:
         ink = theme.background if is_marked else theme.fault if is_red else theme.soft
         canvas.text(PAD + 12, middle + 3.8, str(step.number), SMALL_SIZE, ink, bold=True)
         for index, line in enumerate(times):
-            canvas.text(PAD + 12, middle + 20 + TIME_LINE_HEIGHT * index, line, TIME_SIZE, theme.soft)
+            canvas.text(PAD + 12, middle + 20 + LINE_HEIGHT * index, line, 9.5, theme.soft)
         for index, (line, size, ink) in enumerate(lines):
             y = middle + 4.3 + LINE_HEIGHT * (index - (len(lines) - 1) / 2)
             canvas.text(_TEXT_LEFT, y, line, size, ink, "start")
