@@ -2,6 +2,7 @@
 
 import os
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -128,6 +129,12 @@ def test_a_change_of_the_test_kit_runs_the_oracles(repository):
     assert counts(repository.selected("tests/oracle")) == [1, 2, 2]
     repository.write({"tests/testkit/naive.py": "# changed"})
     assert counts(repository.selected("tests/oracle")) == [1, 20, 2]
+
+
+@pytest.mark.parametrize("file", ["language/time/timers.py", "explorer/engines/timed/search.py"])
+def test_a_change_of_the_rules_of_time_runs_the_oracles_and_the_known_borders(file):
+    plan = runpy.run_path(str(ROOT / ".ci" / "plan.py"))["Plan"]([file], 0)
+    assert plan.changed_tests() == ("tests/explorer/engines/timed/", "tests/oracle/")
 
 
 def test_a_changed_model_and_the_flagships_are_checked(repository):
