@@ -220,11 +220,6 @@ def test_a_border_of_thousands_of_units_is_confirmed(everyway, session):
     ]
 
 
-def test_a_title_counts_equal_faults(everyway, session):
-    report = text(everyway("check", session(('"45s"', '"8s"')), "--losses", 2))
-    assert "C.is_open = False, after 2 losses." in report
-
-
 @pytest.mark.xfail(
     strict=True, reason="the advice is added by the examination of waits, which zones never reach"
 )

@@ -3,7 +3,7 @@
 import pytest
 from attrs import frozen
 
-from everyway import Message, Node, Protocol, always, check, choice, durable, on, volatile
+from everyway import Message, Node, Protocol, always, check, choice, durable, on, timeout, volatile
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.drawing.annotations import frame_of
 from everyway.counterexamples.drawing.layout import lay_out_picture
@@ -142,3 +142,34 @@ def test_a_run_that_is_stuck_from_the_start_has_no_heading_above_its_first_step(
 )
 def test_a_run_of_raft_has_a_key_if_it_shows_a_log(variant, promise, notes):
     assert run_of("raft", promise, variant=variant)[1].notes == notes
+
+
+@frozen
+class Depositor(Node):
+    tries: int = durable(0)
+
+    @timeout
+    def deposit(self):
+        if self.tries < 2:
+            return self.become(tries=self.tries + 1).send("till", Deposit())
+        if self.tries == 2:
+            return self.become(tries=3)
+
+
+@frozen
+class Till(Node):
+    is_paid: bool = durable(False)
+
+    @on(Deposit)
+    def take(self):
+        return self.become(is_paid=True)
+
+
+def test_equal_faults_are_counted_instead_of_repeated():
+    class Deposits(Protocol):
+        def nodes(self):
+            return {"client": Depositor(), "till": Till()}
+
+    paid = always(lambda world: world["client"].tries < 3 or world["till"].is_paid, name="paid")
+    _, trace = run_of(Deposits(), paid, losses=2)
+    assert trace.needed_faults == "2 losses"
