@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from attrs import evolve
 from testkit.integer_time import IntegerTime, closure
-from testkit.negated_time_rules import CLOCK_RULES, LIVENESS_RULES, detection_shares
+from testkit.negated_time_rules import CLOCK_RULES, LIVENESS_RULES, is_detected
 from testkit.random_cases import CAMPAIGN
 from testkit.random_timed_cases import random_case, random_liveness_case
 from testkit.timed_cases import ANY, Bounds, HandlerSpec, PromiseSpec, TimedCase
@@ -149,11 +149,8 @@ def test_a_seed_determines_its_case():
 
 
 @pytest.mark.parametrize(
-    ("rules", "generate", "seeds"),
-    [
-        pytest.param(CLOCK_RULES, random_case, 120, marks=CAMPAIGN, id="clocks"),
-        pytest.param(LIVENESS_RULES, random_liveness_case, 150, marks=CAMPAIGN, id="liveness"),
-    ],
+    "rule", [pytest.param(rule, marks=CAMPAIGN) for rule in CLOCK_RULES | LIVENESS_RULES]
 )
-def test_the_random_cases_depend_on_every_rule(rules, generate, seeds):
-    assert [name for name, share in detection_shares(rules, generate, seeds).items() if not share] == []
+def test_the_random_cases_depend_on_every_rule(rule):
+    cases = map(random_case, range(120)) if rule in CLOCK_RULES else map(random_liveness_case, range(150))
+    assert any(is_detected((CLOCK_RULES | LIVENESS_RULES)[rule], case) for case in cases)

@@ -202,7 +202,7 @@ def mirrored_outcomes(design, kind, **options):
     return {outcome(design, kind, [position], **options) for position in range(design.vaults)}
 
 
-@tried(1, 20, seed=SEEDS)
+@tried(1, 20, parts=4, seed=SEEDS)
 def test_a_promise_has_the_same_verdict_for_each_twin(seed):
     for kind in KINDS:
         rng, design, _ = draw_case(seed, kind)
@@ -226,7 +226,7 @@ def test_the_names_and_the_order_of_nodes_and_fields_change_no_verdict(seed):
             )
 
 
-@tried(1, 40, seed=SEEDS)
+@tried(1, 40, parts=4, seed=SEEDS)
 def test_no_pair_of_search_options_changes_a_verdict(tmp_path, seed):
     for kind in KINDS:
         rng, design, watched = draw_case(seed, kind)

@@ -42,7 +42,7 @@ def test_the_steps_are_those_of_the_naive_semantics(case):
 
 
 @pytest.mark.slow
-@tried(1, 20, case=retrying_cases(), goal=st.integers(1, 5))
+@tried(1, 20, parts=10, case=retrying_cases(), goal=st.integers(1, 5))
 def test_all_engines_agree(case, goal):
     for withholds in (False, True):
         assume(compare(Combination(evolve(case, withholds_requests=withholds), (), "plain", goal, PROMISES)))

@@ -13,10 +13,12 @@ MPIEXEC = str(Path(sys.executable).with_name("mpiexec"))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cases", [1, pytest.param(15, marks=CAMPAIGN)])
-def test_a_search_on_several_processes_is_the_same_in_every_respect(cases):
+@pytest.mark.parametrize(
+    ("cases", "part", "parts"), [(1, 0, 1), *(pytest.param(15, part, 5, marks=CAMPAIGN) for part in range(5))]
+)
+def test_a_search_on_several_processes_is_the_same_in_every_respect(cases, part, parts):
     pytest.importorskip("mpi4py")
-    program = [sys.executable, str(HERE / "searched_together.py"), str(cases)]
+    program = [sys.executable, str(HERE / "searched_together.py"), str(cases), str(part), str(parts)]
     paths = os.pathsep.join([str(HERE), str(HERE.parent)])
     ranks = [word for seed in "123" for word in (":", "-n", "1", "env", f"PYTHONHASHSEED={seed}", *program)]
     done = subprocess.run(

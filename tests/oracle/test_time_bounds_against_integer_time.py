@@ -22,11 +22,11 @@ def assert_agreement(case: TimedCase) -> None:
     assert not found, "\n".join([*found, str(case)])
 
 
-@tried(6, 500, seed=SEEDS)
+@tried(6, 500, parts=20, seed=SEEDS)
 def test_worlds_safety_and_goals_agree_with_integer_time(seed: int) -> None:
     assert_agreement(random_case(seed))
 
 
-@tried(4, 200, seed=SEEDS)
+@tried(4, 200, parts=10, seed=SEEDS)
 def test_liveness_under_durations_agrees_with_integer_time(seed: int) -> None:
     assert_agreement(random_liveness_case(seed))

@@ -162,6 +162,14 @@ def observations(oracle: IntegerTime) -> tuple[Any, ...]:
     return oracle.worlds, [oracle.holds(promise) for promise in oracle.case.promises.values()]
 
 
+def is_detected(negated: Variant, case: TimedCase) -> bool:
+    """Return whether a case is small, and its worlds or verdicts change when a rule is negated."""
+    try:
+        return observations(IntegerTime(case)) != observations(negated(case))
+    except TooManyStatesError:
+        return False
+
+
 def detection_shares(
     rules: dict[str, Variant], generate: Callable[[int], TimedCase], seeds: int
 ) -> dict[str, float]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import random
 from collections import defaultdict
 from collections.abc import Callable
@@ -9,7 +10,7 @@ from inspect import Parameter, Signature, signature
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import HealthCheck, Phase, given, seed, settings
 from hypothesis.internal.conjecture import providers
 from hypothesis.strategies import SearchStrategy
 
@@ -42,7 +43,9 @@ def ignore_source_constants() -> None:
     providers.is_local_module_file = lambda path: False
 
 
-def tried(few: int, many: int, **drawn: SearchStrategy[Any]) -> Callable[[Callable[..., None]], Any]:
+def tried(
+    few: int, many: int, *, parts: int = 1, **drawn: SearchStrategy[Any]
+) -> Callable[[Callable[..., None]], Any]:
     """Run a test on a few random cases, and on many in the campaign.
 
     Only the campaign shrinks a failing case, which can take minutes.
@@ -50,29 +53,38 @@ def tried(few: int, many: int, **drawn: SearchStrategy[Any]) -> Callable[[Callab
     Args:
         few: the number of cases in the quick run.
         many: the number of cases in the campaign.
+        parts: the number of tests that share the campaign's cases, so that none takes more than a minute.
         drawn: the strategies for the test's arguments; other arguments are fixtures.
     """
 
     def decorated(test: Callable[..., None]) -> Any:
-        tests = {
-            examples: settings(
-                max_examples=examples,
+        def with_examples(count: int, *phases: Phase) -> Any:
+            return settings(
+                max_examples=count,
                 derandomize=True,
                 database=None,
                 deadline=None,
-                phases=[Phase.generate] if examples == few else [Phase.generate, Phase.shrink],
+                phases=[Phase.generate, *phases],
                 suppress_health_check=list(HealthCheck),
             )(given(**drawn)(test))
-            for examples in (few, many)
-        }
 
-        def run(examples: int, **fixtures: Any) -> None:
+        if parts == 1:
+            campaign = {str(many): with_examples(many, Phase.shrink)}
+        else:
+            count = math.ceil(many / parts) + 1  # each part begins with the same simplest case
+            campaign = {
+                f"{many}-part{part}": seed(part)(with_examples(count, Phase.shrink)) for part in range(parts)
+            }
+        tests = {str(few): with_examples(few), **campaign}
+
+        def run(examples: str, **fixtures: Any) -> None:
             tests[examples](**fixtures)
 
         others = [one for name, one in signature(test).parameters.items() if name not in drawn]
         made: Any = run
         made.__signature__ = Signature([Parameter("examples", Parameter.KEYWORD_ONLY), *others][::-1])
         made.__name__, made.__doc__, made.__module__ = test.__name__, test.__doc__, test.__module__
-        return pytest.mark.parametrize("examples", [few, pytest.param(many, marks=CAMPAIGN)])(made)
+        cases = [str(few), *(pytest.param(name, marks=CAMPAIGN) for name in campaign)]
+        return pytest.mark.parametrize("examples", cases)(made)
 
     return decorated
