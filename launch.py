@@ -155,7 +155,7 @@ def build_digest() -> str:
 
 def has_kernels() -> bool:
     """Return whether each kernel has been compiled."""
-    return all(any(source.parent.glob("_kernel.*")) for source in ROOT.glob("explorer/engines/*/kernel.c"))
+    return all(any(source.parent.glob("_kernel.*")) for source in ROOT.glob("explorer/engines/**/kernel.c"))
 
 
 def is_ready(environment: Path, extras: set[str]) -> bool:

@@ -165,11 +165,11 @@ def find_extensions() -> list[Extension]:
     """Return the C libraries: the engines' kernels, and the clock shim where ``everyway.live`` is supported."""
     extensions = [
         Extension(
-            f"everyway.explorer.engines.{engine}._kernel",
+            f"everyway.explorer.engines.{engine.replace('/', '.')}._kernel",
             [f"explorer/engines/{engine}/kernel.c"],
             depends=sorted(path.as_posix() for path in Path("explorer/engines", engine).glob("*.h")),
         )
-        for engine in ("tables", "decision_diagrams", "reduction")
+        for engine in ("tables", "decision_diagrams", "reduction", "timed/compiled")
     ]
     if sys.platform == "linux" and platform.libc_ver()[0] == "glibc":
         shim = ["everyway/live/shim.c"]

@@ -43,7 +43,7 @@ def withheld_messages(system: SystemDefinition, world: World, action: Action) ->
         if is_at_limit(system, action, sent, in_flight):
             withheld.append(sent)
     bounds = system.time_bounds
-    if withheld and bounds is not None and _has_bounded_rate(system, bounds, action):
+    if withheld and bounds is not None and has_bounded_rate(system, bounds, action):
         # Copies that are sent at a bounded rate and leave within a bounded time cannot pile up.
         return [sent for sent in withheld if not _leaves_in_time(system, bounds, world, sent)]
     return withheld
@@ -54,7 +54,7 @@ def note_withheld(system: SystemDefinition) -> None:
     system.applied_rules.add(COPY_WITHHELD if system.merges_copies else copies_bounded(system.copy_bound))
 
 
-def _has_bounded_rate(system: SystemDefinition, bounds: TimeBounds, action: Action) -> bool:
+def has_bounded_rate(system: SystemDefinition, bounds: TimeBounds, action: Action) -> bool:
     """Return whether only timers with a minimal period can repeat a step."""
     if action.envelope is None:
         return bounds.has_minimal_period(action)

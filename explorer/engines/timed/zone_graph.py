@@ -8,9 +8,9 @@ from typing import Any, cast
 from attrs import field, frozen
 
 from everyway.language.time.timing import Rule
-from everyway.support.errors import ModelError
+from everyway.support.errors import EverywayError, ModelError
 
-from .location import Edge, GuardedStep, Limit, Location, LocationGraph
+from .location import NO_SUCH_RUN, Edge, GuardedStep, Limit, Location, LocationGraph
 from .zone import Bound, Emptiness, Zone
 
 
@@ -68,6 +68,15 @@ class ZoneGraph:
             return None
         allowed = self.limited(zone, edge.limits)
         return None if allowed is None else self._staying(edge.target, allowed.passed_on(edge.sources))
+
+    def along(self, start: Location, edges: Sequence[Edge]) -> list[tuple[Location, Zone]]:
+        """Return the states of a path from an initial location. Raises ``EverywayError`` if it is no run."""
+        states = [next(state for state in self.starts() if state[0] == start)]
+        for edge in edges:
+            if (zone := self.after(edge, states[-1][1])) is None:
+                raise EverywayError(NO_SUCH_RUN)
+            states.append((edge.target, zone))
+        return states
 
     def before(self, source: Location, within: Zone, edge: Edge, target: Zone) -> Zone | None:
         """Return the values ``within`` a zone that can wait for an edge, and take it into ``target``; None if none."""
