@@ -7,7 +7,7 @@ from contextlib import suppress
 from attrs import astuple
 
 from everyway.explorer.search import StateSearch
-from everyway.language import Faults, Model, Protocol, System, World
+from everyway.language import Budget, Faults, Model, Protocol, System, World
 from everyway.language.arguments import with_parameters
 from everyway.language.handler import handlers_of
 from everyway.language.time.timing import has_durations
@@ -15,7 +15,7 @@ from everyway.support.duration import Interval
 
 PROBED_STATES = 500
 """A parameter counts as a mere duration if it changes nothing else in this many states without time."""
-PROBED_FAULTS = Faults(crashes=1, restarts=1, suspicions=1)
+PROBED_FAULTS = Faults(crashes=Budget(1), restarts=Budget(1), suspicions=Budget(1))
 """With these faults, every kind of handler runs."""
 
 
