@@ -144,6 +144,62 @@ def test_a_choice_that_a_timer_keeps_disabling_needs_strong_fairness(strength, e
     assert alarm_is_inevitable(switch, finish, fairness={"choices": strength}) is expected
 
 
+@pytest.mark.parametrize(("awaiting", "times"), [("[self.id]", {3}), ("['A', 'B']", {5}), ("[]", {5})])
+def test_a_message_to_itself_restarts_no_timer_that_awaits_only_its_node(awaiting, times):
+    handlers = (deadline(awaiting=awaiting), receiver("self.stay()"), once_at(2, "A", ".send('A', Beat())"))
+    assert alarm_times(*handlers, evolve(IDLE_C, node="B")) == times
+
+
+@pytest.mark.parametrize(("since", "later", "times"), [("id", 1, {3}), ("id", 6, {3}), ("phase", 6, {8})])
+def test_a_duration_that_changes_after_two_seconds_counts_only_from_a_restart(since, later, times):
+    durations = (exactly(3), exactly(later))
+    timer = deadline(awaiting="[self.id]", since=since, duration_field="phase", durations=durations)
+    assert alarm_times(timer, once_at(2, "A"), has_durations=True) == times
+
+
+def longest_wait(promise: PromiseSpec, *handlers: HandlerSpec, **settings) -> int:
+    oracle = IntegerTime(TimedCase(handlers, has_durations=True, **settings))
+    return oracle.longest_wait(promise, HORIZON_SECONDS)
+
+
+TTL = deadline(awaiting="[self.id]")
+
+
+@pytest.mark.parametrize(
+    ("promise", "seconds"),
+    [
+        (PromiseSpec("eventually", (ALARM,)), 3),
+        (PromiseSpec("eventually", (f"not {ALARM}",)), 0),
+        (PromiseSpec("always_eventually", (f"not {ALARM}",)), HORIZON_SECONDS),
+        (PromiseSpec("leads_to", ("world['A'].phase", ALARM)), 1),
+        (PromiseSpec("leads_to", ("not world['A'].phase", ALARM)), 3),
+    ],
+)
+def test_waits_beside_a_phase_change_at_two_seconds_and_an_alarm_at_three(promise, seconds):
+    assert longest_wait(promise, TTL, once_at(2, "A")) == seconds
+
+
+@pytest.mark.parametrize(
+    ("lasting", "seconds"),
+    [
+        ({}, HORIZON_SECONDS),
+        ({"crashes": Bounds(0, 2)}, 8),
+        ({"crashes": Bounds(1, 3)}, 9),
+        ({"crashes": Bounds(1, None)}, HORIZON_SECONDS),
+    ],
+)
+def test_a_crash_just_before_an_alarm_adds_its_length_and_a_new_duration(lasting, seconds):
+    promise = PromiseSpec("eventually", (ALARM,))
+    assert longest_wait(promise, TTL, faults={"crashes": 1}, lasting=lasting) == seconds
+
+
+@pytest.mark.parametrize(("length", "first"), [(Bounds(0, 3), 0), (Bounds(2, 3), 2)])
+def test_a_crashed_node_restarts_without_a_budget_but_not_before_the_minimum(length, first):
+    recover = HandlerSpec("A", "recover", "restart", SET_ALARM)
+    times = alarm_times(recover, faults={"crashes": 1}, lasting={"crashes": length})
+    assert times == set(range(first, HORIZON_SECONDS))
+
+
 def test_a_seed_determines_its_case():
     assert str(random_case(1)) == str(random_case(1)) != str(random_case(2))
 

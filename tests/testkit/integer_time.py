@@ -1,11 +1,12 @@
 """A naive integer-time semantics of time bounds, written from the manual, and promises decided on its state graph.
 
-A state is a world with the age of each message and timer. A tick adds one to all ages. All bounds are closed, so
-integer time reaches the same worlds as dense time (Henzinger, Manna & Pnueli 1992).
+A state is a world with the age of each message, timer and outage. A tick adds one to all ages. All bounds are closed,
+so integer time reaches the same worlds as dense time (Henzinger, Manna & Pnueli 1992), and has the same longest waits.
 
 The untimed steps, including which copies they withhold, come from ``System`` with early timeouts. Every rule about
-clocks, signs of life and fairness is implemented here, from the data of a ``TimedCase``. This module must not use
-``everyway.language.time`` or the timed engines. Each rule is a method, so that a test can negate it in a subclass.
+clocks, signs of life, deadlines and fairness is implemented here, from the data of a ``TimedCase``. This module must
+not use ``everyway.language.time``, the checker's stopwatches or the timed engines. Each rule is a method, so that a
+test can negate it in a subclass.
 """
 
 from __future__ import annotations
@@ -38,13 +39,32 @@ class TimerId(NamedTuple):
     """The callee or awaited peer, if each has a timer of its own."""
 
 
+class ArmedTimer(NamedTuple):
+    age: int
+    bounds: Bounds
+    """The duration that was read when the timer last started."""
+
+
+class Outage(NamedTuple):
+    """A crash, a partition or a cut that has begun and not yet ended."""
+
+    kind: str
+    """``crashes``, ``partitions`` or ``cuts``."""
+    place: Hashable
+    """The node that is down, or the link that is cut; None for a partition."""
+
+
 class ClockedState(NamedTuple):
     world: World
     flight: Flight
-    timers: frozenset[tuple[TimerId, int]]
-    """The running timers with their ages."""
+    timers: frozenset[tuple[TimerId, ArmedTimer]]
+    """The running timers."""
     without_minimum: frozenset[TimerId]
     """The timers that may fire at any age, until they first restart or stop."""
+    outages: frozenset[tuple[Outage, int]] = frozenset()
+    """The outages that have a length, with their ages."""
+    heals: int = 0
+    """The number of heals that count against a limited budget."""
 
 
 class Edge(NamedTuple):
@@ -57,13 +77,13 @@ class Edge(NamedTuple):
 class IntegerTime:
     """The reachable integer-time states of a case, numbered in breadth-first order from the initial state 0."""
 
-    def __init__(self, case: TimedCase) -> None:
+    def __init__(self, case: TimedCase, max_states: int = MAX_STATES) -> None:
         self.case = case
         self.specs = {(one.node, one.name): one for one in case.handlers}
         self.system = System(
-            case.untimed_model, Faults(**case.faults), timeouts="early", copies=case.copies, time_bounds=self
+            case.untimed_model, self.budgets(), timeouts="early", copies=case.copies, time_bounds=self
         )
-        for name in ("untimed_steps", "running", "restarted"):
+        for name in ("untimed_steps", "running", "restarted", "outages"):
             setattr(self, name, cache(getattr(self, name)))
         self.states = [self.initial()]
         self.edges: list[list[Edge]] = []
@@ -75,12 +95,18 @@ class IntegerTime:
                 if number == len(self.states):
                     self.states.append(after)
                 self.edges[-1].append(Edge(action, number, restarted))
-            if len(self.states) > MAX_STATES or len(state.flight) > MAX_MESSAGES:
+            if len(self.states) > max_states or len(state.flight) > MAX_MESSAGES:
                 raise TooManyStatesError
 
     @cached_property
     def worlds(self) -> set[World]:
         return {state.world for state in self.states}
+
+    @cached_property
+    def views(self) -> list[tuple[Hashable, ...]]:
+        """The distinct values of ``TimedCase.view``, in the order in which they were found."""
+        view = compile_function("world", self.case.view)
+        return list(dict.fromkeys(view(state.world) for state in self.states))
 
     @cached_property
     def withholds_copies(self) -> bool:
@@ -95,7 +121,10 @@ class IntegerTime:
         return self.case.delays.get(type(envelope.message).__name__, self.case.delay)
 
     def has_minimal_period(self, action: Action) -> bool:
-        return action.kind is Kind.TIMEOUT and self.spec(timer_of(action)).bounds.low > 0
+        if action.kind is not Kind.TIMEOUT:
+            return False
+        spec = self.spec(timer_of(action))
+        return all(bounds.low > 0 for bounds in spec.durations or [spec.bounds])
 
     def has_maximal_delay(self, envelope: Envelope) -> bool:
         return self.delay(envelope).high is not None
@@ -106,7 +135,8 @@ class IntegerTime:
         (world,) = self.system.initial()
         timers = self.running(world)
         without_minimum = frozenset(filter(self.starts_in_any_phase, timers))
-        return ClockedState(world, (), frozenset((timer, 0) for timer in timers), without_minimum)
+        armed = frozenset((timer, ArmedTimer(0, self.duration(timer, world))) for timer in timers)
+        return ClockedState(world, (), armed, without_minimum)
 
     def starts_in_any_phase(self, timer: TimerId) -> bool:
         return self.case.has_durations and not self.spec(timer).awaiting
@@ -115,28 +145,92 @@ class IntegerTime:
         return list(self.system.steps(world))
 
     def steps(self, state: ClockedState) -> Iterator[tuple[Action | None, ClockedState, frozenset[TimerId]]]:
-        ages = dict(state.timers)
+        armed = dict(state.timers)
         for action, after in self.untimed_steps(state.world):
-            if action.kind is Kind.TIMEOUT:
-                timer = timer_of(action)
-                if ages[timer] < self.spec(timer).bounds.low and timer not in state.without_minimum:
-                    continue
+            if self.is_too_early(state, action) or self.exceeds_heals(state, action):
+                continue
             restarted = self.restarted(state.world, action, after)
             kept = (self.running(state.world) & self.running(after)) - restarted
-            timers = frozenset((timer, ages[timer] if timer in kept else 0) for timer in self.running(after))
+            timers = {timer: self.keep(timer, armed[timer], after) for timer in kept}
+            timers |= {timer: self.arm(timer, state, after) for timer in self.running(after) - kept}
+            successor = state._replace(
+                world=after,
+                timers=frozenset(timers.items()),
+                without_minimum=state.without_minimum & kept,
+                outages=self.outages_after(state, action, after),
+                heals=state.heals + self.spends_heal(action),
+            )
             for flight in self.flights_after(state.flight, action, after):
-                yield action, ClockedState(after, flight, timers, state.without_minimum & kept), restarted
+                yield action, successor._replace(flight=flight), restarted
         if self.can_tick(state):
-            flight = tuple((envelope, older(age, self.delay(envelope))) for envelope, age in state.flight)
-            timers = frozenset((timer, older(age, self.spec(timer).bounds)) for timer, age in state.timers)
-            yield None, state._replace(flight=flight, timers=timers), frozenset()
+            yield None, self.after_tick(state), frozenset()
+
+    def is_too_early(self, state: ClockedState, action: Action) -> bool:
+        """Whether a step fires a timer, or ends an outage, before its minimum."""
+        if action.kind is Kind.TIMEOUT:
+            age, bounds = dict(state.timers)[timer_of(action)]
+            return age < bounds.low and timer_of(action) not in state.without_minimum
+        return any(
+            outage == ended_by(action) and age < self.length(outage).low for outage, age in state.outages
+        )
 
     def can_tick(self, state: ClockedState) -> bool:
-        """Whether no timer has reached its maximum, nor any message that can arrive."""
+        """Whether no timer and no outage has reached its maximum, nor any message that can arrive."""
         arriving = self.arriving(state.world)
-        return not any(age == self.spec(timer).bounds.high for timer, age in state.timers) and not any(
-            age == self.delay(envelope).high and envelope in arriving for envelope, age in state.flight
+        return not (
+            any(bounds.high is not None and age >= bounds.high for _, (age, bounds) in state.timers)
+            or any(age == self.length(outage).high for outage, age in state.outages)
+            or any(
+                age == self.delay(envelope).high and envelope in arriving for envelope, age in state.flight
+            )
         )
+
+    def after_tick(self, state: ClockedState) -> ClockedState:
+        return state._replace(
+            flight=tuple((envelope, older(age, self.delay(envelope))) for envelope, age in state.flight),
+            timers=frozenset(
+                (timer, ArmedTimer(older(age, bounds), bounds)) for timer, (age, bounds) in state.timers
+            ),
+            outages=frozenset((outage, older(age, self.length(outage))) for outage, age in state.outages),
+        )
+
+    # Outages.
+
+    def budgets(self) -> Faults:
+        """Return the budgets of the untimed steps. A fault with a length ends whatever the budgets of repairs say."""
+        budgets = dict(self.case.faults)
+        budgets.pop("heals", None)  # see exceeds_heals
+        if "crashes" in self.case.lasting and "crashes" in budgets:
+            budgets["restarts"] = "any"
+        return Faults(**budgets)
+
+    def spends_heal(self, action: Action) -> bool:
+        is_limited = action.kind is Kind.HEAL and "heals" in self.case.faults
+        return is_limited and ended_by(action).kind not in self.case.lasting
+
+    def exceeds_heals(self, state: ClockedState, action: Action) -> bool:
+        return self.spends_heal(action) and state.heals == self.case.faults["heals"]
+
+    def length(self, outage: Outage) -> Bounds:
+        return self.case.lasting[outage.kind]
+
+    def outages(self, world: World) -> frozenset[Outage]:
+        """Return the outages of a world that have a length."""
+        found = [Outage("crashes", node.id) for node in world if not world.is_up(node)]
+        found += [Outage("cuts", link) for link in world.cut_links]
+        if world.is_partitioned:
+            found.append(Outage("partitions", None))
+        return frozenset(outage for outage in found if outage.kind in self.case.lasting)
+
+    def outages_after(
+        self, state: ClockedState, action: Action, after: World
+    ) -> frozenset[tuple[Outage, int]]:
+        ages = {outage: age for outage, age in state.outages if self.continues(outage, action)}
+        return frozenset((outage, ages.get(outage, 0)) for outage in self.outages(after))
+
+    def continues(self, outage: Outage, action: Action) -> bool:
+        """Whether an outage keeps its age in a step. A crash in the middle of a restart is a new outage."""
+        return outage != ended_by(action)
 
     # Messages.
 
@@ -193,6 +287,17 @@ class IntegerTime:
         steps = self.untimed_steps(world)
         return frozenset(timer_of(action) for action, _ in steps if action.kind is Kind.TIMEOUT)
 
+    def duration(self, timer: TimerId, world: World) -> Bounds:
+        return self.spec(timer).duration_at(world[timer.node])
+
+    def arm(self, timer: TimerId, before: ClockedState, after: World) -> ArmedTimer:
+        """Return a timer that a step starts or restarts. Its duration is read after the step."""
+        return ArmedTimer(0, self.duration(timer, after))
+
+    def keep(self, timer: TimerId, armed: ArmedTimer, after: World) -> ArmedTimer:
+        """Return a timer that runs on through a step. A change of its duration does not affect it."""
+        return armed
+
     def restarted(self, before: World, action: Action, after: World) -> frozenset[TimerId]:
         timers = self.running(before) & self.running(after)
         return frozenset(timer for timer in timers if self.restarts(timer, before, action, after))
@@ -238,7 +343,11 @@ class IntegerTime:
     def hears_from(self, timer: TimerId, awaited: set[str], action: Action) -> bool:
         if action.kind is not Kind.DELIVERY or action.node != timer.node or not self.is_sign_of_life(action):
             return False
-        return not awaited or action.envelope.sender in awaited
+        return not awaited or (action.envelope.sender in awaited and not self.is_ttl(timer, awaited))
+
+    def is_ttl(self, timer: TimerId, awaited: set[str]) -> bool:
+        """Whether a timer awaits only its own node. Not even a message from that node then restarts it."""
+        return awaited == {timer.node}
 
     def is_sign_of_life(self, delivery: Action) -> bool:
         if not delivery.handler:
@@ -260,7 +369,9 @@ class IntegerTime:
     # Promises.
 
     def holds(self, promise: PromiseSpec) -> bool:
-        """Decide a promise. Temporal promises are defined only for cases with ``after=`` and without delays."""
+        """Decide a promise. Liveness without a deadline is defined only with ``after=`` and without delays."""
+        if promise.within is not None:
+            return self.is_in_time(self.longest_wait(promise, promise.within + 1), promise.within)
         everything = set(range(len(self.states)))
         goal = self.satisfying(promise.predicates[-1])
         others = everything - goal
@@ -295,9 +406,41 @@ class IntegerTime:
         sources: list[list[int]] = [[] for _ in self.states]
         for number, edges in enumerate(self.edges):
             for action, target, _ in edges:
-                if action is None or not (action.is_fault or (action.is_repair and not repairs)):
+                if action is None or not (
+                    action.is_fault or (self.is_optional_repair(action) and not repairs)
+                ):
                     sources[target].append(number)
         return closure(goal, sources.__getitem__)
+
+    def is_optional_repair(self, action: Action) -> bool:
+        """Whether ``repairs=False`` rules out a step. A fault with a length always ends, so its end is not one."""
+        return action.is_repair and ended_by(action).kind not in self.case.lasting
+
+    # Deadlines. A wait is followed along every edge of the graph, since no fairness helps.
+
+    def longest_wait(self, promise: PromiseSpec, limit: int) -> int:
+        """Return the most seconds for which the goal of a promise is owed without a break, or ``limit`` if less."""
+        goal = self.satisfying(promise.predicates[-1])
+        owing = self.wait_starts(promise) - goal
+        for seconds in range(limit):
+            owing = closure(owing, lambda number: self.still_owing(promise, number, is_tick=False) - goal)
+            owing = set().union(*(self.still_owing(promise, number, is_tick=True) for number in owing))
+            if not owing:
+                return seconds
+        return limit
+
+    def wait_starts(self, promise: PromiseSpec) -> set[int]:
+        """Return the states in which a wait may begin. A wait that begins within another is the shorter one."""
+        if promise.kind == "leads_to":
+            return self.satisfying(promise.predicates[0])
+        return {0} if promise.kind == "eventually" else set(range(len(self.states)))
+
+    def still_owing(self, promise: PromiseSpec, number: int, is_tick: bool) -> set[int]:
+        """Return the states to which a wait passes by a tick, or else by a step, unless they satisfy the goal."""
+        return {edge.target for edge in self.edges[number] if (edge.action is None) == is_tick}
+
+    def is_in_time(self, wait: int, deadline: int) -> bool:
+        return wait < deadline
 
     # Fair loops. A loop is a strongly connected set of states, and a run that takes every edge within it forever.
     # A run has finitely many faults, so no loop contains one.
@@ -307,16 +450,21 @@ class IntegerTime:
 
     def fair_loops(self, states: set[int]) -> list[set[int]]:
         """Return the maximal loops within some states that are counterexamples to liveness."""
+        states = set(filter(self.may_recur, states))
         busy = {number for number in states if self.arriving(self.states[number].world)}
         return [
             *filter(self.lets_time_diverge, self.loops_with_fair_steps(states)),
             *filter(self.is_endless_traffic, self.loops_with_fair_steps(busy)),
         ]
 
+    def may_recur(self, number: int) -> bool:
+        """Whether a state can be part of a fair loop. An outage with a length ends, whatever the fairness says."""
+        return not self.states[number].outages
+
     def lets_time_diverge(self, loop: set[int]) -> bool:
         """Whether a loop contains a tick. That forces the timers with a maximum; the others need a rule."""
         has_tick = any(edge.action is None for edge in self.edges_within(loop))
-        unbounded = [timer for timer in self.starved(loop) if self.spec(timer).bounds.high is None]
+        unbounded = [timer for timer in self.starved(loop) if self.is_unbounded(timer)]
         return has_tick and all(map(self.may_never_fire, unbounded))
 
     def is_endless_traffic(self, loop: set[int]) -> bool:
@@ -324,7 +472,11 @@ class IntegerTime:
         return all(map(self.may_never_fire, self.starved(loop)))
 
     def may_never_fire(self, timer: TimerId) -> bool:
-        return timer.handler in self.case.exempt and self.spec(timer).bounds.high is None
+        return timer.handler in self.case.exempt and self.is_unbounded(timer)
+
+    def is_unbounded(self, timer: TimerId) -> bool:
+        """Whether a timer has no maximum. A duration that changes always has one."""
+        return not self.spec(timer).durations and self.spec(timer).bounds.high is None
 
     def starved(self, loop: set[int]) -> set[TimerId]:
         """Return the timers that run throughout a loop, and neither fire nor restart in it."""
@@ -389,9 +541,28 @@ class IntegerTime:
 
         return any(map(can_starve, set().union(*map(self.running, self.worlds))))
 
+    @cached_property
+    def deliveries_can_cycle(self) -> bool:
+        """Whether deliveries alone can cycle, even if they restart every timer. That stops waits and outages."""
+
+        def targets(number: int) -> list[int]:
+            edges = self.edges[number]
+            return [edge.target for edge in edges if edge.action and edge.action.kind is Kind.DELIVERY]
+
+        return any(components(set(range(len(self.states))), targets))
+
 
 def timer_of(action: Action) -> TimerId:
     return TimerId(action.node, action.handler, action.about)
+
+
+def ended_by(action: Action) -> Outage | None:
+    """Return the outage that a step ends, if there is one."""
+    if action.kind in (Kind.RESTART, Kind.WIPE):
+        return Outage("crashes", action.node)
+    if action.kind is Kind.HEAL:
+        return Outage("cuts", action.link) if action.link else Outage("partitions", None)
+    return None
 
 
 def older(age: int, bounds: Bounds) -> int:

@@ -73,11 +73,21 @@ class HandlerSpec:
     """Whether the timeout takes the argument ``peer``."""
     has_computed_duration: bool = False
     """Whether ``after=`` is a function instead of a string."""
+    duration_field: str = ""
+    """The field whose value selects one of the ``durations``, which then replace ``bounds``."""
+    durations: tuple[Bounds, ...] = ()
+    """The duration for each value of that field from 0. The last one also applies to larger values."""
 
     @property
     def variables(self) -> set[str]:
         """The shared variables that the handler reads or writes when it is enabled."""
         return set(re.findall(r"now\.(\w+)", f"{self.guard} {self.write} {self.result}"))
+
+    def duration_at(self, node: Any) -> Bounds:
+        """Return the bounds that ``after=`` gives in a state of the node."""
+        if not self.duration_field:
+            return self.bounds
+        return self.durations[min(getattr(node, self.duration_field), len(self.durations) - 1)]
 
     def lines(self, has_duration: bool) -> Iterator[str]:
         """Yield the source of the method."""
@@ -104,7 +114,10 @@ class HandlerSpec:
         yield f"{indent}return {self.result}"
 
     def _timeout_keywords(self, has_duration: bool) -> Iterator[str]:
-        if has_duration:
+        if has_duration and self.duration_field:
+            index = f"min(self.{self.duration_field}, {len(self.durations) - 1})"
+            yield f"after=lambda self: {[str(bounds) for bounds in self.durations]}[{index}]"
+        elif has_duration:
             duration = repr("any" if self.bounds == ANY else str(self.bounds))
             yield f"after=lambda self: {duration}" if self.has_computed_duration else f"after={duration}"
         if self.awaiting == "calls":
@@ -122,11 +135,15 @@ class PromiseSpec(NamedTuple):
     predicates: tuple[str, ...]
     repairs: bool = True
     """The argument of ``recoverable``."""
+    within: int | None = None
+    """The deadline in seconds, if the promise has one."""
 
     def source(self, name: str) -> str:
         arguments = [f"lambda world: {predicate}" for predicate in self.predicates]
         if not self.repairs:
             arguments.append("repairs=False")
+        if self.within is not None:
+            arguments.append(f"within='{self.within}s'")
         return f"{self.kind}({', '.join(arguments)}, name={name!r})"
 
 
@@ -148,6 +165,8 @@ class TimedCase:
     variables: Mapping[str, str | None] = field(factory=dict)
     promises: Mapping[str, PromiseSpec] = field(factory=dict)
     copies: int | None = None
+    lasting: Mapping[str, Bounds] = field(factory=dict)
+    """How long ``crashes``, ``partitions`` and ``cuts`` last. A minimum of 0 is left out of the model."""
 
     @cached_property
     def model(self) -> Protocol:
@@ -156,13 +175,21 @@ class TimedCase:
 
     @cached_property
     def untimed_model(self) -> Protocol:
-        """The same model without ``after=`` and ``timing``. It has the same message classes, but other node classes."""
+        """The same model without time bounds and promises. It has the same message classes, but other node classes."""
         return _load(self._source(is_timed=False))
 
     @property
     def options(self) -> dict[str, Any]:
         """The keywords for ``check`` and ``Check.of``."""
         return {"faults": Faults(**self.faults), "copies": self.copies, "deadlock": False}
+
+    @property
+    def view(self) -> str:
+        """An expression in ``world`` for all that a world holds, except messages, calls and budgets."""
+        parts = ["world.up", "world.sides", "tuple(sorted(world.cut_links))", "world.cells"]
+        for node in sorted({handler.node for handler in self.handlers}):
+            parts += [f"world[{node!r}].{name}" for name in fields_of(self.handlers, node)]
+        return f"({', '.join(parts)})"
 
     def __str__(self) -> str:
         options = {**self.faults, "copies": self.copies}
@@ -189,18 +216,27 @@ class TimedCase:
         if self.fairness or self.exempt:
             strengths = "".join(f"{kind}={strength!r}, " for kind, strength in self.fairness.items())
             yield f"fairness = Fairness({strengths}exempt={list(self.exempt)})"
-        if is_timed and (not self.has_durations or self.delay != INSTANT or self.delays):
+        if is_timed and (self._states_delays or self.lasting):
             yield f"timing = Timing({', '.join(self._timing_arguments())})"
         yield from ("", "def nodes(self):")
         yield "    return {" + ", ".join(f"{node!r}: Node{node}()" for node in nodes) + "}"
         if self.variables:
             yield from ("", "def variables(self):", f"    return {dict(self.variables)}")
-        yield from ("", "def promises(self):", "    return [")
-        yield from (f"        {promise.source(name)}," for name, promise in self.promises.items())
-        yield "    ]"
+        if is_timed:
+            yield from ("", "def promises(self):", "    return [")
+            yield from (f"        {promise.source(name)}," for name, promise in self.promises.items())
+            yield "    ]"
+
+    @property
+    def _states_delays(self) -> bool:
+        """Whether the model needs a ``Timing`` with a delay. With ``after=``, messages are instant by default."""
+        return not self.has_durations or self.delay != INSTANT or bool(self.delays)
 
     def _timing_arguments(self) -> Iterator[str]:
-        yield repr(str(self.delay))
+        if self._states_delays:
+            yield repr(str(self.delay))
+        if self.lasting:
+            yield f"lasting={ {kind: _length(bounds) for kind, bounds in self.lasting.items()} }"
         if self.delays:
             yield f"delays={ {name: str(bounds) for name, bounds in self.delays.items()} }"
         if not self.has_durations:
@@ -218,6 +254,13 @@ def fields_of(handlers: tuple[HandlerSpec, ...], node: str) -> list[str]:
 def compile_function(arguments: str, expression: str) -> Callable[..., Any]:
     """Return an expression of a ``HandlerSpec`` or a ``PromiseSpec`` as a function."""
     return eval(f"lambda {arguments}: {expression}")
+
+
+def _length(bounds: Bounds) -> str:
+    """Return the length of a fault as text. Unlike in a duration, one time is a maximum."""
+    if bounds.high is None:
+        return str(bounds)
+    return f"{bounds.low}..{bounds.high}s" if bounds.low else f"{bounds.high}s"
 
 
 def _class_source(head: str, lines: Iterator[str]) -> str:
