@@ -3,10 +3,14 @@
 Node A has deadlines, and its peers B and C do things that may or may not restart them: they send heartbeats, answer
 calls, or renew a lease. Node W, if present, counts the first seconds. The reachable worlds then show when a timeout
 can fire, and not only whether it can.
+
+``random_extended_case`` adds durations that change, faults with a length and promises with a deadline. It has a
+generator and seeds of its own, so the cases of the other two functions do not depend on it.
 """
 
 from __future__ import annotations
 
+import itertools
 import random
 import re
 from typing import Any, TypeVar
@@ -26,6 +30,17 @@ DELAYS = (
 MAX_SIZE = 5
 STOPWATCH_SECONDS = 5
 TOGGLE = "self.become(phase=1 - self.phase)"
+REPAIRED = "all(world.up) and not world.is_partitioned and not world.cut_links"
+
+FEATURES = ("varying", "lasting", "within")
+FEATURE_SETS = [set(some) for count in (1, 2, 3) for some in itertools.combinations(FEATURES, count)]
+VARYING_DURATIONS = [Bounds(1, 1), Bounds(2, 2), Bounds(3, 3), Bounds(4, 4)] * 2 + [
+    Bounds(1, 2),
+    Bounds(2, 4),
+]
+MAXIMAL_LENGTHS = [Bounds(0, 1), Bounds(0, 2), Bounds(0, 2), Bounds(0, 3), Bounds(0, 4)]
+LENGTH_RANGES = [Bounds(1, 2), Bounds(1, 3), Bounds(2, 2), Bounds(2, 3), Bounds(3, 4)]
+MAX_EXTENDED_SIZE = 4
 
 
 def random_case(seed: int) -> TimedCase:
@@ -36,6 +51,31 @@ def random_case(seed: int) -> TimedCase:
 def random_liveness_case(seed: int) -> TimedCase:
     """Return a case with ``after=`` and without delays, whose promises are temporal or ``recoverable``."""
     return _small_case(seed, is_for_liveness=True)
+
+
+def random_extended_case(seed: int) -> TimedCase:
+    """Return a case with durations that change, faults with a length, promises with a deadline, or several of these.
+
+    Seven consecutive seeds have the seven combinations. The other promises are those of ``random_liveness_case`` in
+    about two cases of five, and otherwise those of ``random_case``.
+    """
+    source = random.Random(f"{seed} extended")
+    features = FEATURE_SETS[seed % len(FEATURE_SETS)]
+    is_for_liveness = source.random() < 0.4
+    while True:
+        case = _ExtendedGenerator(source, is_for_liveness, features).case()
+        if _extended_size(case) <= MAX_EXTENDED_SIZE and features_of(case) == features:
+            return case
+
+
+def features_of(case: TimedCase) -> set[str]:
+    """Return those of the ``FEATURES`` that a case has."""
+    is_present = {
+        "varying": any(handler.durations for handler in case.handlers),
+        "lasting": bool(case.lasting),
+        "within": any(promise.within for promise in case.promises.values()),
+    }
+    return {feature for feature in FEATURES if is_present[feature]}
 
 
 def _small_case(seed: int, is_for_liveness: bool) -> TimedCase:
@@ -55,6 +95,18 @@ def _size(case: TimedCase) -> int:
     return size
 
 
+def _extended_size(case: TimedCase) -> int:
+    """Like ``_size``, but count a second fault beside messages, and not node W, which shows how long a fault lasts."""
+    budgets = [str(case.faults.get(kind, 0)) for kind in ("crashes", "partitions", "cuts", "wipes")]
+    has_second_fault = sum(int(budget.partition(":")[0]) for budget in budgets) > 1
+    has_messages = any(handler.trigger[0].isupper() for handler in case.handlers)
+    return (
+        _size(case)
+        + (has_second_fault and has_messages)
+        - any(handler.node == "W" for handler in case.handlers)
+    )
+
+
 class _Generator:
     def __init__(self, source: random.Random, is_for_liveness: bool) -> None:
         self.random = source
@@ -70,10 +122,7 @@ class _Generator:
         return self.random.random() < probability
 
     def case(self) -> TimedCase:
-        patterns = [self.add_heartbeats, self.add_calls, self.add_lease, self.add_retries, self.add_token]
-        weights = [7, 11, 4, 1, 3 if self.is_for_liveness else 1]
-        for add in dict.fromkeys(self.random.choices(patterns, weights, k=self.pick(1, 1, 1, 1, 2))):
-            add()
+        self.add_patterns()
         if self.is_for_liveness and self.chance(0.25):
             # If the phase keeps changing, only strong fairness forces this choice.
             self.add("A", "finish", "choice", "self.become(count=2)", "self.phase == 1 and self.count < 2")
@@ -95,6 +144,12 @@ class _Generator:
         return self.with_fairness(case) if self.is_for_liveness else self.with_delays(case)
 
     # Handlers.
+
+    def add_patterns(self) -> None:
+        patterns = [self.add_heartbeats, self.add_calls, self.add_lease, self.add_retries, self.add_token]
+        weights = [7, 11, 4, 1, 3 if self.is_for_liveness else 1]
+        for add in dict.fromkeys(self.random.choices(patterns, weights, k=self.pick(1, 1, 1, 1, 2))):
+            add()
 
     def add(self, node: str, name: str, trigger: str, result: str, guard: str = "", **details: Any) -> None:
         """Add a handler, unless its node has one of that name."""
@@ -326,12 +381,11 @@ class _Generator:
             return self.pick("", "", "not ") + self.pick(*conditions)
 
         if self.is_for_liveness:
-            repaired = "all(world.up) and not world.is_partitioned and not world.cut_links"
             promises = [
                 PromiseSpec("eventually", (self.pick(*conditions),)),
                 PromiseSpec("eventually_always", (literal(),)),
                 PromiseSpec("always_eventually", (literal(),)),
-                PromiseSpec("always_eventually", (self.pick(literal(), repaired),)),
+                PromiseSpec("always_eventually", (self.pick(literal(), REPAIRED),)),
                 PromiseSpec("leads_to", (literal(), literal())),
                 PromiseSpec("recoverable", (literal(),), repairs=self.chance(0.7)),
             ]
@@ -345,6 +399,121 @@ class _Generator:
             promises = [PromiseSpec("always", (f"not ({situation()})",)) for _ in range(2)]
             promises += [PromiseSpec("possible", (situation(),)) for _ in range(2)]
         return {f"{promise.kind}_{number}": promise for number, promise in enumerate(promises)}
+
+
+class _ExtendedGenerator(_Generator):
+    """Adds some of the ``FEATURES`` to a case."""
+
+    def __init__(self, source: random.Random, is_for_liveness: bool, features: set[str]) -> None:
+        super().__init__(source, is_for_liveness)
+        self.features = features
+        self.lasting: dict[str, Bounds] = {}
+
+    def case(self) -> TimedCase:
+        case = super().case()
+        case = evolve(case, lasting=self.lasting)
+        if "varying" in self.features:
+            handlers = tuple(map(self.with_varying_duration, case.handlers))
+            case = evolve(case, handlers=handlers, has_durations=True)
+        if "within" in self.features:
+            deadlines = {f"deadline_{number}": self.deadline(case) for number in range(self.pick(1, 2, 2))}
+            case = evolve(case, promises={**case.promises, **deadlines})
+        return case
+
+    def add_patterns(self) -> None:
+        if self.chance(0.06):
+            self.add_own_messages()
+        else:
+            super().add_patterns()
+
+    def add_own_messages(self) -> None:
+        """Let A send messages to itself, beside a timer that awaits A."""
+        self.add_repeated("A", "remind", ".send('A', Token())")
+        self.add("A", "on_token", "Token", "self.stay()")
+        awaiting = self.pick("[self.id]", "['A']", "['A', 'B']", "['A', 'B']", "[]")
+        result = "self.become(alarms=self.alarms + 1)"
+        self.add_timer("A", "expire", result, "self.alarms < 1", DEADLINES, awaiting=awaiting)
+
+    def with_varying_duration(self, handler: HandlerSpec) -> HandlerSpec:
+        """Usually let the duration of a timer depend on a field that its node changes."""
+        results = " ".join(one.result for one in self.handlers if one.node == handler.node)
+        names = [name for name in ("phase", "alarms", "count") if f"{name}=" in results]
+        if handler.trigger != "timeout" or handler.node == "W" or not names or self.chance(0.3):
+            return handler
+        first = self.pick(*VARYING_DURATIONS)
+        others = [bounds for bounds in VARYING_DURATIONS if bounds != first]
+        durations = (first, *self.random.sample(others, self.pick(1, 1, 2)))
+        return evolve(handler, duration_field=self.pick(*names), durations=durations)
+
+    def faults(self) -> dict[str, int | str]:
+        if "lasting" not in self.features:
+            return super().faults()
+        has_messages = any(one.trigger[0].isupper() for one in self.handlers)
+        faults = self.link_faults() if has_messages and self.chance(0.75) else self.crashes()
+        kinds = [kind for kind in ("crashes", "partitions", "cuts") if kind in faults]
+        for kind in self.random.sample(kinds, self.pick(1, 1, len(kinds))):
+            is_open = self.chance(0.2 if self.is_for_liveness else 0.05)
+            lengths = [Bounds(2, None)] if is_open else self.pick(MAXIMAL_LENGTHS, LENGTH_RANGES)
+            self.lasting[kind] = self.pick(*lengths)
+        return faults
+
+    def link_faults(self) -> dict[str, int | str]:
+        kind = self.pick("partitions", "cuts")
+        return self.pick(
+            {kind: "1:B"},
+            {kind: "1:B"},
+            {kind: "1:B", "heals": 0},
+            {kind: "2:B"},
+            {"partitions": "1:B", "crashes": "1:B"},
+            {"partitions": "1:B", "cuts": "1:B", "heals": 0},
+        )
+
+    def crashes(self) -> dict[str, int | str]:
+        node, other = self.random.sample("AB", 2)
+        faults: dict[str, int | str] = self.pick(
+            {"crashes": f"1:{node}"},
+            {"crashes": f"1:{node}", "restarts": 1},
+            {"crashes": f"2:{node}"},
+            {"crashes": "2:A,B"},
+            {"crashes": "2:A,B"},
+            {"crashes": f"1:{node}", "wipes": f"1:{node}"},
+        )
+        if self.chance(0.2):
+            self.add("A", "doubt", "suspect", "self.become(phase=1)", "self.phase == 0")
+        if faults["crashes"] == f"2:{node}":  # the second crash can interrupt a restart that sends
+            self.add(node, "recover", "restart", f"self.become(count=2).send({other!r}, Ack())")
+        elif self.chance(0.4):
+            self.add(node, "recover", "restart", "self.become(phase=1)")
+        return faults
+
+    def deadline(self, case: TimedCase) -> PromiseSpec:
+        """Return a promise with a deadline. Its goal is often one that a timer or a repair brings about."""
+        conditions = self.conditions()
+        if any(one.node == "W" for one in self.handlers):
+            conditions.append(f"world['W'].count >= {self.pick(2, 3, 4)}")
+        goal = self.pick("", "", "", "not ") + self.pick(*conditions)
+        premises = [f"{negation}{condition}" for condition in conditions for negation in ("", "not ")]
+        premise = self.pick(*(one for one in premises if one != goal))
+        options = [
+            PromiseSpec("eventually", (self.pick(*conditions),)),
+            PromiseSpec("eventually", (self.pick(*conditions),)),
+            PromiseSpec("always_eventually", (goal,)),
+            PromiseSpec("leads_to", (premise, goal)),
+        ]
+        if case.faults.keys() & {"crashes", "partitions", "cuts"}:
+            options.append(PromiseSpec("leads_to", (f"not ({REPAIRED})", goal)))
+        if case.lasting:
+            # With two faults, the end of one differs from the end of all.
+            ends = {
+                "crashes": f"world.is_up({self.pick('A', 'B')!r})",
+                "partitions": "not world.is_partitioned",
+                "cuts": "('B', 'A') not in world.cut_links",
+            }
+            options.append(PromiseSpec("always_eventually", (ends[self.pick(*case.lasting)],)))
+            options.append(PromiseSpec("always_eventually", (REPAIRED,)))
+        if case.delay != INSTANT:
+            options.append(PromiseSpec("always_eventually", ("not world.in_flight()",)))
+        return self.pick(*options)._replace(within=self.random.randint(2, 10))
 
 
 def _conjunction(*conditions: str) -> str:

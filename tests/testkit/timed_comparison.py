@@ -4,6 +4,7 @@ From the folder ``tests``:
 
     python -m testkit.timed_comparison 0 500               # seeds 0 to 499: worlds, safety and goals
     python -m testkit.timed_comparison 0 200 --liveness
+    python -m testkit.timed_comparison 0 300 --extended    # changing durations, lengths of faults, deadlines
     python -m testkit.timed_comparison 17                  # one seed: prints its model, and then the differences
 """
 
@@ -15,17 +16,23 @@ from collections.abc import Iterator
 
 from attrs import astuple, evolve
 
-from everyway import Limits, Verdict, World, check
+from everyway import Limits, Outcome, Verdict, World, check
 from everyway.explorer import Check
 from everyway.explorer.engines.timed.search import TimedSearch
 from testkit.integer_time import IntegerTime, TooManyStatesError
-from testkit.random_timed_cases import random_case, random_liveness_case
+from testkit.random_timed_cases import features_of, random_case, random_extended_case, random_liveness_case
 from testkit.timed_cases import PromiseSpec, TimedCase
 
 MAX_ZONES = 2_000
 """A case with more zones is too large, unless these already contain a wrong world."""
 CHECK_LIMITS = Limits(max_states=20 * MAX_ZONES)
 """Ends a check that wrongly finds infinitely many states."""
+MAX_EXTENDED_STATES = 3_000
+"""The oracle's limit for ``extended_differences``. The checker can need a minute for a larger case."""
+HORIZON_SECONDS = 20
+"""A wait of this length is taken for endless when a deadline is moved to its border."""
+MAX_GOALS = 12
+"""The number of the oracle's views that the checker must reach."""
 
 
 def comparable(world: World) -> World:
@@ -77,12 +84,47 @@ def describe_run(oracle: IntegerTime, target: int) -> str:
     return "\n".join([*lines, f"  {oracle.states[target].world}"])
 
 
+def extended_differences(case: TimedCase, tally: Counter[str] | None = None) -> list[str]:
+    """Describe how ``check`` differs from the oracle, by the public API alone. Raises ``TooManyStatesError``.
+
+    A second check has promises that follow from the oracle's results: on the reachable views, and with each deadline
+    on the other side of its border.
+    """
+    oracle = IntegerTime(case, MAX_EXTENDED_STATES)
+    if oracle.withholds_copies:
+        case = evolve(case, copies=1)  # the limit that the oracle has applied
+    derived = evolve(case, promises=promises_on_views(oracle) | deadlines_at_borders(oracle))
+    return [*report_differences(oracle, case, tally), *report_differences(oracle, derived, tally)]
+
+
+def promises_on_views(oracle: IntegerTime) -> dict[str, PromiseSpec]:
+    """Return an invariant that allows only the oracle's views, and goals for those that it has found last."""
+    view = oracle.case.view
+    promises = {"views": PromiseSpec("always", (f"{view} in {oracle.views}",))}
+    for number, value in enumerate(oracle.views[-MAX_GOALS:]):
+        promises[f"view_{number}"] = PromiseSpec("possible", (f"{view} == {value}",))
+    return promises
+
+
+def deadlines_at_borders(oracle: IntegerTime) -> dict[str, PromiseSpec]:
+    """Return each deadline that holds as a tie with its longest wait, and each other one as a second longer."""
+    moved = {}
+    for name, promise in oracle.case.promises.items():
+        if promise.within and 0 < (wait := oracle.longest_wait(promise, HORIZON_SECONDS)) < HORIZON_SECONDS:
+            moved[f"moved_{name}"] = promise._replace(within=wait if wait < promise.within else wait + 1)
+    return moved
+
+
 def verdict_differences(oracle: IntegerTime, tally: Counter[str] | None = None) -> Iterator[str]:
     """Describe the verdicts of ``check`` that the oracle does not allow, and count all verdicts in ``tally``."""
     if oracle.withholds_copies and oracle.case.copies is None:
         # Without an explicit limit, the checker also searches with more copies than the oracle has.
         oracle = IntegerTime(evolve(oracle.case, copies=1))
-    case = oracle.case
+    return report_differences(oracle, oracle.case, tally)
+
+
+def report_differences(oracle: IntegerTime, case: TimedCase, tally: Counter[str] | None) -> Iterator[str]:
+    """Compare the verdicts and worst cases of one check. Its case may have other promises than the oracle's."""
     report = check(case.model, limits=CHECK_LIMITS, **case.options)
     for name, promise in case.promises.items():
         verdict = report[name]
@@ -90,9 +132,26 @@ def verdict_differences(oracle: IntegerTime, tally: Counter[str] | None = None) 
         is_decided = verdict.outcome.value in ("holds", "violated")
         excuse = "" if is_decided else reason_to_leave_undecided(oracle, promise, verdict)
         if tally is not None:
-            tally[f"{promise.kind}: {verdict.outcome.value} {excuse}".strip()] += 1
+            kind = f"{promise.kind} with a deadline" if promise.within else promise.kind
+            tally[f"{kind}: {verdict.outcome.value} {excuse}".strip()] += 1
         if verdict.outcome.value != expected and not excuse:
             yield f"{name}: the oracle says {expected}, the checker {verdict.outcome.value}. {verdict.why}"
+        elif promise.within and verdict.outcome is Outcome.HOLDS:
+            wait, stated = oracle.longest_wait(promise, promise.within), verdict.worst_case
+            if not is_right_worst_case(verdict, wait, promise.within):
+                yield f"{name}: the oracle's longest wait is {wait} s, and the checker says: {stated}"
+            elif tally is not None:
+                tally[f"worst case: {'exact' if stated.is_exact else 'an upper bound'}"] += 1
+        elif verdict.worst_case is not None:
+            yield f"{name}: it is no deadline that holds, but the checker says: {verdict.worst_case}"
+
+
+def is_right_worst_case(verdict: Verdict, wait: int, deadline: int) -> bool:
+    """Whether a pass states the longest wait, or else an upper bound that is below the deadline."""
+    stated = verdict.worst_case
+    if stated is None:
+        return False
+    return stated.seconds == wait if stated.is_exact else wait <= stated.seconds < deadline
 
 
 def reason_to_leave_undecided(oracle: IntegerTime, promise: PromiseSpec, verdict: Verdict) -> str:
@@ -102,6 +161,8 @@ def reason_to_leave_undecided(oracle: IntegerTime, promise: PromiseSpec, verdict
     has_run = oracle.holds(promise) == (promise.kind == "possible")
     if oracle.case.has_durations and oracle.deliveries_can_stop_time and not has_run:
         return "(deliveries can stop time)"
+    if features_of(oracle.case) & {"lasting", "within"} and oracle.deliveries_can_cycle and not has_run:
+        return "(deliveries can stop time)"
     return "(zones may mix traps with other states)" if promise.kind == "recoverable" else ""
 
 
@@ -110,14 +171,18 @@ def main() -> int:
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("count", type=int, nargs="?", default=1, help="the number of seeds")
     parser.add_argument("--liveness", action="store_true")
+    parser.add_argument("--extended", action="store_true")
     arguments = parser.parse_args()
+    generate, compare = random_liveness_case if arguments.liveness else random_case, differences
+    if arguments.extended:
+        generate, compare = random_extended_case, extended_differences
     tally: Counter[str] = Counter()
     for seed in range(arguments.first, arguments.first + arguments.count):
-        case = random_liveness_case(seed) if arguments.liveness else random_case(seed)
+        case = generate(seed)
         if arguments.count == 1:
             print(case)
         try:
-            found = differences(case, tally)
+            found = compare(case, tally)
         except TooManyStatesError:
             tally["seeds that are too large"] += 1
             continue
