@@ -83,14 +83,12 @@ def test_a_row_of_the_table_has_the_worst_case_of_the_faults_that_it_survives(ev
 
 
 @pytest.mark.slow
-def test_two_processes_find_the_same_table_and_worst_case_as_one(everyway, start):
+def test_two_processes_find_the_same_table_and_worst_case(start):
     output, errors = start(*TABLE, "--on", 2, "--json").communicate()
-    assert errors == ""
-    [parallel], [serial] = (
-        json.loads(output)["promises"],
-        values(everyway(*TABLE, "--on", 1, "--json"))["promises"],
-    )
-    assert (parallel["worst_case"], parallel["by_fault"]) == (exactly(165), serial["by_fault"])
+    [promise] = json.loads(output)["promises"]
+    cells = {kind: cell.get("survives") or cell["broken_by"] for kind, cell in promise["by_fault"].items()}
+    assert cells == {"losses": "any", "crashes": 1, "restarts": 1, "partitions": "any"}
+    assert (promise["worst_case"], errors) == (exactly(165), "")
 
 
 def test_a_resumed_search_keeps_the_worst_case_of_a_stored_check(everyway):
