@@ -133,6 +133,9 @@ def find_evidence(
                 headline, found = _describe_fields(listed, states)
     elif headline:
         headline += _variables_behind(operands, read, states[position])
+    if steps and steps[0].time is not None:  # the time makes the headline longer, so a sum is not repeated
+        for operand in (one for one in operands if one.items):
+            headline = headline.replace(f": {operand.source} = ", ": ")
     again = (_last_rewrite(one, steps[:position]) for one in found)
     variable = [one for one in operands if one.source in about_model and one.origin]
     values = _brief_values(variable, states[position if loop is None else loop :])

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from everyway.counterexamples.explaining.headline import describe_round
@@ -82,6 +81,8 @@ def frame_of(trace: Trace) -> Frame:
         promise = _named_promise(trace)
     elif trace.is_violation:
         promise = trace.expectation
+    if trace.race and not ending:
+        ending, notes = trace.race, tuple(note for note in notes if note != trace.race)
     noted = _refusal_notes(trace)
     notes = (*(str(waiting) for waiting in trace.waiting if waiting.sent_by not in noted), *notes)
     if trace.lasting:
@@ -116,8 +117,7 @@ def _named_promise(trace: Trace) -> str:
 
 def describe_period(trace: Trace) -> str:
     """Return how often the loop of a timed run repeats, such as " every 5 s"; empty if it takes no time."""
-    times = [Fraction(0), *(step.time or Fraction(0) for step in trace.steps)]
-    period = Fraction(0) if trace.loop is None else times[-1] - times[trace.loop]
+    period = None if trace.loop is None else trace.times[-1] - trace.times[trace.loop]
     return f" every {format_time(period)}" if period else ""
 
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import itertools
 import re
+from bisect import bisect_right
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Literal, NamedTuple
@@ -20,7 +21,7 @@ from attrs import evolve, field, frozen
 
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.runs.folding import folds
-from everyway.counterexamples.runs.stopped import Stopped, dangling_messages, stopped_messages
+from everyway.counterexamples.runs.stopped import Stopped, dangling_messages, describe_fate, stopped_messages
 from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep, cite
 from everyway.counterexamples.values.parts import parts_of
 from everyway.counterexamples.wording.labels import describe_change
@@ -40,6 +41,7 @@ from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
 from .annotations import step_notes
+from .time_rules import TimeRule, time_rules
 
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""
@@ -114,6 +116,8 @@ class Route(NamedTuple):
     """The text on the arrow."""
     shared_prefix: str = ""
     """The longest prefix that its label shares with another message's. A long label loses this part first."""
+    fate: str = ""
+    """If it never reached its receiver: the word for that, such as "lost"."""
 
     @property
     def is_lost(self) -> bool:
@@ -175,6 +179,8 @@ class Layout:
     """The note below each marked step, in lines."""
     continued_after: int | None = None
     """The length of the counterexample, if further steps show what happens next."""
+    rules: Mapping[int, TimeRule] = field(factory=dict)
+    """In a picture of a timed run, the rule above each step before which time advances."""
     rows: tuple[int, ...] = field(init=False)
     """The row of each step, by step number."""
 
@@ -189,7 +195,7 @@ class Layout:
         """The distance from the top to the upper edge of each row, from the start's to the one after the last."""
         heights = [max(ROW_HEIGHT, LINE_HEIGHT * len(self.changes[0]) + 16 if self.changes else 0)]
         first = 0.0 if self.has_start else -ROW_HEIGHT
-        heights[0] += self._room_below(0)
+        heights[0] += self._room_below(0) + self._rule_height(0)
         is_spacious = any(self.sources) or any(step.edits for step in self.trace.steps)
         for step in self.shown():
             at = 0 if isinstance(step, range) else step.number
@@ -202,10 +208,7 @@ class Layout:
                 )
                 lines = max(map(len, texts))
             height = max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if is_spacious else 2))
-            if at:  # the step's number stays in the middle, with its time below
-                further_lines = time_lines(self.times[at - 1])[1:]
-                height = max(height, ROW_HEIGHT + 2 * LINE_HEIGHT * len(further_lines))
-            heights.append(height + (self._room_below(at) if at else 0))
+            heights.append(height + (self._room_below(at) if at else 0) + self._rule_height(len(heights)))
         return tuple(itertools.accumulate([*heights, ROW_HEIGHT], initial=first))
 
     def _room_below(self, number: int) -> float:
@@ -213,6 +216,11 @@ class Layout:
         note = LINE_HEIGHT * (len(self.notes[number]) + 1) if number in self.notes else 0
         divider = DIVIDER_HEIGHT if number == self.continued_after else 0
         return max(note, STOPPED_HEIGHT * len(self.stopped_after(number))) + divider
+
+    def _rule_height(self, row: int) -> float:
+        """Return the height of the rule with which a row ends; 0 if it has none."""
+        rule = self.rules.get(bisect_right(self.rows, row))
+        return rule.height if rule else 0
 
     def stopped_after(self, number: int) -> list[Stopped]:
         """Return the messages that never arrive and are drawn below a step."""
@@ -245,12 +253,16 @@ class Layout:
         """Return the y coordinate of the middle of a step's row. The start is step 0; fractions lie between rows."""
         near = round(row)
         upper, lower = self._edges[self.rows[near] : self.rows[near] + 2]
-        lower -= self._room_below(near)
+        lower -= self._room_below(near) + self._rule_height(self.rows[near])
         return self.top + upper + (lower - upper) * (row - near + 0.5)
 
     def below(self, number: int) -> float:
         """Return the y coordinate at which the lines below a step begin."""
-        return self.bottom(number) - self._room_below(number)
+        return self.above_rule(number) - self._room_below(number)
+
+    def above_rule(self, number: int) -> float:
+        """Return the y coordinate at which the rule below a step begins; without one, that of ``bottom``."""
+        return self.bottom(number) - self._rule_height(self.rows[number])
 
     def bottom(self, number: int) -> float:
         """Return the y coordinate of the lower edge of a step's row, with the lines below it."""
@@ -284,7 +296,7 @@ def lay_out(trace: Trace, *, is_folded: bool = True, dangling: Sequence[Stopped]
     folded = folds(trace) if is_folded else ()
     hidden = {number for fold in folded for number in fold}
     nodes = [lifeline.node for lifeline in trace.lifelines]
-    found = tuple(route for route in routes(trace.messages, nodes) if route.end not in hidden)
+    found = tuple(route for route in routes(trace.messages, nodes, trace.steps) if route.end not in hidden)
     marks = _marks(trace)
     columns, right = _columns(trace, nodes, marks, found, dangling)
     width = right + (0 if nodes else CHANGES_WIDTH) + (SPECIFICATION_WIDTH + PAD if trace.shadow else 0) + PAD
@@ -337,6 +349,7 @@ def lay_out_picture(trace: Trace) -> Layout:
         ),
         notes={number: wrapped(note, LABEL_SIZE, note_width) for number, note in notes.items()},
         continued_after=len(trace.steps) if len(whole.steps) > len(trace.steps) > 0 else None,
+        rules=time_rules(whole, layout.times, {number for fold in layout.folds for number in fold}),
     )
 
 
@@ -373,7 +386,9 @@ def _writes_width(writes: Sequence[Sequence[str]]) -> float:
     return max(*widths, text_width(WRITES_HEADING, 13, bold=True)) + 2 * PAD if widths else 0.0
 
 
-def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Route, ...]:
+def routes(
+    messages: Sequence[TraceMessage], nodes: Sequence[str], steps: Sequence[TraceStep] = ()
+) -> tuple[Route, ...]:
     """Return the routes of all messages that are delivered or lost during the run."""
     place = {node: position for position, node in enumerate(nodes)}
     # Routes are placed from the last to the first, so a track is free up to the start of its latest route.
@@ -389,7 +404,7 @@ def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Rout
         while free_until.get((message.sender, side, track), end) < end:
             track += 1
         free_until[message.sender, side, track] = sent
-        found.append(Route(message, sent, end, side, track))
+        found.append(Route(message, sent, end, side, track, fate=describe_fate(message, steps)))
     return tuple(_with_labels(sorted(found, key=lambda route: route.end)))
 
 
@@ -404,7 +419,7 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
         )
         words = shorten(words, LABEL_SIZE, MAX_LABEL_WIDTH, beside=shared_prefix)
         if route.is_lost:
-            words += f" {route.message.fate.value}"
+            words += f" {route.fate}"
         elif route.message.copy_of is not None:
             words += " (duplicate)"
         yield route._replace(label=words, shared_prefix=shared_prefix)

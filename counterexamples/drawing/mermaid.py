@@ -150,7 +150,7 @@ class _Writer:
         message = route.message
         text = message.short_label or message.label
         if route.is_lost:
-            text += f" is {message.fate.value}"
+            text += f" is {route.fate}"
         remarks = []
         if message.copy_of is not None:
             remarks.append("a copy")

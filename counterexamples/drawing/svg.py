@@ -8,7 +8,7 @@ import math
 from attrs import evolve, frozen
 
 from everyway.counterexamples.runs.folding import describe_fold
-from everyway.counterexamples.runs.stopped import delayed_messages
+from everyway.counterexamples.runs.stopped import MERGED, delayed_messages
 from everyway.counterexamples.trace import Fate, Trace
 from everyway.counterexamples.wording.metrics import text_width, wrapped
 
@@ -34,11 +34,11 @@ from .layout import (
     Route,
     dangling_label,
     lay_out_picture,
-    time_lines,
     write_lines,
     writes_heading,
 )
 from .theme import THEMES, ThemeName
+from .time_rules import BAR_WIDTHS, LABEL_HEIGHT
 
 _HANGING_INDENT = 12.0
 """The indentation of the further lines of a change."""
@@ -102,6 +102,8 @@ class _Painter:
         self._column_headings()
         self._partition_sides()
         self._loop()
+        self._time_rules()
+        self._bars()
         self._lifelines()
         self._links()
         for route in self.layout.routes:
@@ -133,7 +135,7 @@ class _Painter:
         canvas, theme, layout = self.canvas, self.theme, self.layout
         if layout.continued_after is None:
             return
-        y = layout.bottom(layout.continued_after) - DIVIDER_HEIGHT + 4
+        y = layout.above_rule(layout.continued_after) - DIVIDER_HEIGHT + 4
         is_marked_later = any(number > layout.continued_after for number in layout.notes)
         if not (is_marked_later or self.trace.round):  # the point of the picture should not be pale
             canvas.fade(y, layout.end)
@@ -150,18 +152,14 @@ class _Painter:
                 words = wrapped(describe_fold(self.trace, step), STORY_SIZE, STORY_WIDTH - 46)
                 self._lines(PAD + 34, layout.y(step[0]), tuple(words[:3]), theme.soft)
                 continue
-            lines, time = layout.story[step.number - 1], layout.times[step.number - 1]
+            lines = layout.story[step.number - 1]
             is_ringed = step.number in layout.notes
             y, colour = layout.y(step.number), theme.fault if is_ringed else theme.soft
             outline = f'stroke="{theme.fault}" stroke-width="2.2"' if is_ringed else f'stroke="{theme.line}"'
-            lift = 6 if time else 0
             canvas.add(
-                f'<circle cx="{PAD + 12:.1f}" cy="{y - lift:.1f}" r="10.5" fill="{theme.background}" '
-                f"{outline}/>"
+                f'<circle cx="{PAD + 12:.1f}" cy="{y:.1f}" r="10.5" fill="{theme.background}" {outline}/>'
             )
-            canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
-            for index, line in enumerate(time_lines(time)):
-                canvas.text(PAD + 12, y + 15 + LINE_HEIGHT * index, line, 9.5, theme.soft)
+            canvas.text(PAD + 12, y + 3.8, str(step.number), SMALL_SIZE, colour, bold=True)
             source = layout.sources[step.number - 1]
             self._lines(PAD + 34, y - LINE_HEIGHT * len(source) / 2, lines, theme.ink, who=step.node or "")
             if is_ringed:
@@ -286,7 +284,7 @@ class _Painter:
         left, right = layout.lanes
         if not layout.columns:  # the rows are lines of text
             left = PAD - 6
-        top, bottom = layout.bottom(self.trace.repeated[0] - 1) + 2, layout.end - 2
+        top, bottom = layout.above_rule(self.trace.repeated[0] - 1) + 2, layout.end - 2
         self.canvas.add(
             f'<rect x="{left:.1f}" y="{top:.1f}" width="{right - left:.1f}" height="{bottom - top:.1f}" rx="10" '
             f'fill="{theme.band}" stroke="{theme.wall}" stroke-dasharray="4 4"/>'
@@ -294,6 +292,28 @@ class _Painter:
             f'stroke="{theme.wall}" stroke-width="2"/>'
         )
         self.canvas.arrowhead(right, top + 16, -1, theme.wall)
+
+    def _time_rules(self) -> None:
+        """Paint a rule wherever time advances, with the new time and the labels of the bars that begin above it."""
+        layout, theme = self.layout, self.theme
+        for number, rule in layout.rules.items():
+            y = layout.bottom(number - 1) - rule.height / 2
+            start = PAD + text_width(rule.time, STORY_SIZE, bold=True) + 8
+            self.canvas.line(start, y, layout.width - PAD, y, theme.soft, 3 if rule.is_long else 0.7)
+            self.canvas.text(PAD, y + 4.3, rule.time, STORY_SIZE, theme.ink, "start", bold=True)
+            for line, bar in enumerate(rule.bars):
+                x, shade = layout.columns.get(bar.node, layout.lanes[0]), theme.tones[bar.tone]
+                x = min(x, layout.width - PAD - text_width(bar.label, STORY_SIZE, bold=True) / 2)
+                baseline = y + 4.3 + LABEL_HEIGHT * (line - (len(rule.bars) - 1) / 2)
+                self.overlay.text(x, baseline, bar.label, STORY_SIZE, shade.ink, bold=True, plate=shade.fill)
+
+    def _bars(self) -> None:
+        layout = self.layout
+        for bar in self.trace.bars:
+            top = layout.y(bar.first) if bar.first else layout.top + 4
+            bottom = min(layout.y(bar.last), layout.end - LABEL_HEIGHT / 2)
+            x, colour = layout.columns.get(bar.node, layout.lanes[0]), self.theme.tones[bar.tone].edge
+            self.canvas.line(x, top + 2, x, bottom - 2, colour, BAR_WIDTHS[bar.tone], ' opacity=".35"')
 
     def _lifelines(self) -> None:
         layout, theme = self.layout, self.theme
@@ -350,11 +370,11 @@ class _Painter:
         layout, message = self.layout, route.message
         x, y = layout.track_x(route), layout.y(route.end)
         stop, heading = self._stop(route)
-        is_late = message in self.delayed or message.fate is Fate.TOO_LATE
+        is_late = message in self.delayed or route.fate == Fate.TOO_LATE.value
         pen = self._pen(is_late=is_late, is_lost=route.is_lost, is_copy=message.copy_of is not None)
-        words = (
-            f"{message.label} from {message.sender} to {message.to}, {message.fate.value} in step {route.end}"
-        )
+        if route.fate == MERGED:
+            pen = _Pen(self.theme.soft, self.theme.soft, width=1.2)
+        words = f"{message.label} from {message.sender} to {message.to}, {route.fate} in step {route.end}"
         self.canvas.add(f"<g><title>{escaped(words)}</title>")
         beyond = x + heading * 16
         if (stop - beyond) * heading > 12:  # lifelines and tracks that it crosses are interrupted
@@ -397,7 +417,8 @@ class _Painter:
         if message.sender == message.to:  # around its own chip, and in again from the right
             return to + half_width, -1
         side = 1 if to > x else -1
-        if route.is_lost and self.trace.steps[route.end - 1].node is None and not self._is_down(route):
+        is_lost_on_the_way = route.is_lost and self.trace.steps[route.end - 1].node is None
+        if route.fate == MERGED or (is_lost_on_the_way and not self._is_down(route)):
             return to - side * (half_width + 10 + text_width(route.label, LABEL_SIZE) / 2), side
         return to - side * half_width, side
 

@@ -1,1 +1,1 @@
-"""The text of a whole counterexample: its ``headline.py``, and the ``explanation.py`` of its causes."""
+"""The text of a whole counterexample: its ``headline.py``, its ``explanation.py``, and that of a ``timed_run.py``."""

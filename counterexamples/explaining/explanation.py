@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from attrs import evolve, frozen
 
-from everyway.counterexamples.trace import Cause, Trace
+from everyway.counterexamples.trace import Cause, Kind, Trace
 from everyway.counterexamples.wording.labels import describe_observed
 from everyway.counterexamples.wording.sentences import UNCHANGED, describe_write
 from everyway.language.transition_system import TransitionSystem, model_of
@@ -151,7 +151,7 @@ def observed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
     """Yield the steps that are no causes and are blamed only because an observer recorded them, with its changes."""
     listed = _only_observed(trace) - {cause.step for cause in trace.root_causes}
     for number, text in blamed_steps(trace):
-        if number in listed:
+        if number in listed and trace.steps[number - 1].kind is not Kind.OTHER:  # not the end of a deadline
             changes = ", ".join(describe_observed(trace.steps[number - 1], trace.states[number]))
             yield number, f"{text} ({changes})" if changes else text
 

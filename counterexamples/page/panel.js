@@ -20,11 +20,8 @@ function changesOf(step) {
   return found
 }
 
-/** The length of a time that fits below the number of a step. */
-const MAX_TIME_CHARACTERS = 9
-
 function drawStory(visited, steps) {
-  const { exit, times, specification, loop, read = [], stepNotes = {} } = promise()
+  const { exit, specification, loop, read = [], stepNotes = {} } = promise()
   const isFound = !isOffTrace()
   $('story').replaceChildren(...steps.map((step, at) => {
     const ways = waysOut(visited, at).length, isNow = step.number === position
@@ -34,15 +31,13 @@ function drawStory(visited, steps) {
     const note = isFound && stepNotes[step.number]
     const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
     const isRepeated = !names.length && isFound && repeatsAfter() !== null && at >= repeatsAfter()
-    const time = (isFound && times[at]) || ''
-    const isLongTime = time.length > MAX_TIME_CHARACTERS
-    const hasStopped = stoppedAfter(step.number).length > 0
+    const padding = `padding-block:${ruleHeight(step.number)}px ${STOPPED_HEIGHT * stoppedAfter(step.number).length}px`
     const classes = ['row', isNow && 'now', step.number > position && 'later', step.source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
-    return el('li', { class: classes.join(' '), style: hasStopped && `padding-bottom:${STOPPED_HEIGHT * stoppedAfter(step.number).length}px` },
+    return el('li', { class: classes.join(' '), style: padding },
       at > 0 && at === taken.length && el('p', { class: 'divider' }, data.continuationHeading),
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => select(step.number) },
-        el('span', { class: 'number' }, String(step.number), time !== '' && !isLongTime && el('small', {}, time)),
-        el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step), isLongTime && ` (at ${time})`), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),
+        el('span', { class: 'number' }, String(step.number)),
+        el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),
         writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (note ? 'blamed' : 'written') }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now)))),
         isRepeated && at === repeatsAfter() && el('span', { class: 'again' }, loop === null ? 'repeats' : 'repeats forever')),
@@ -53,6 +48,7 @@ function drawStory(visited, steps) {
       }, el('span', {}, String(ways))),
       isFound && specification[step.number] && el('span', { class: 'specification' }, specification[step.number]))
   }))
+  $('story').style.paddingBottom = `${ruleHeight(steps.length + 1)}px`
   $('end').replaceChildren(verdictOn(visited[taken.length]), ...(isFound ? conclusion() : []))
 }
 

@@ -107,8 +107,8 @@ function drawPicture(visited, steps, grid) {
   const reach = {}
   const marks = marksOf(steps, grid, reach)
   $('picture').replaceChildren(
-    ...partitionSidesOf(steps, grid), ...loopOf(steps, grid), ...lifelinesOf(visited, steps, grid),
-    ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...stoppedOf(steps, grid), ...marks, ...notesOf(steps, grid),
+    ...partitionSidesOf(steps, grid), ...loopOf(steps, grid), ...barsOf(grid), ...lifelinesOf(visited, steps, grid),
+    ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...stoppedOf(steps, grid), ...marks, ...notesOf(steps, grid), ...rulesOf(grid),
     ...(position < steps.length
       ? [el('rect', { class: position < taken.length ? 'veil' : 'veil thin', x: grid.text - 5, y: grid.below(position), width: grid.width - grid.text - grid.right + 9, height: grid.bottom - grid.below(position) + 2 })]
       : []))
@@ -159,6 +159,35 @@ function loopOf(steps, grid) {
     el('path', { class: 'back', d: `M${x} ${grid.bottom - 16}h8q7 0 7 -7V${top + 23}q0 -7 -7 -7h-3` }),
     el('path', { class: 'back-tip', d: `M${x + 1} ${top + 16}l8 -5v10z` }),
   ]
+}
+
+/** Return the rules at which time advances in the run that was found, by the numbers of the steps below them. */
+const timeRules = () => (isOffTrace() ? {} : promise().rules ?? {})
+const ruleHeight = (number) => timeRules()[number]?.[2] ?? 0
+const ruleY = (grid, number) => grid.below(number - 1) + ruleHeight(number) / 2
+const barX = (grid, node) => (node ? grid.x(place[node]) : grid.text + 8)
+
+/** Return each rule with its time, and with the labels of the bars that begin above it. */
+function rulesOf(grid) {
+  return Object.entries(timeRules()).flatMap(([number, [time, isLong, , bars]]) => {
+    const y = ruleY(grid, number)
+    return [
+      el('path', { class: isLong ? 'rule long' : 'rule', d: `M${widthOf(time, 12, 700) + 14} ${y}H${grid.width - grid.margin}` }),
+      el('text', { class: 'label time', x: 6, y: y + 4 }, time),
+      ...bars.map(([node, , , label, tone], line) => el('text', {
+        class: 'label time', 'text-anchor': 'middle', style: `fill:var(--${tone}-ink)`,
+        x: within(grid, barX(grid, node), widthOf(label, 12, 700)), y: y + 4 + 16 * (line - (bars.length - 1) / 2),
+      }, label)),
+    ]
+  })
+}
+
+/** Return a bar for each fault of a timed run, and for each timer of its race. */
+function barsOf(grid) {
+  return (isOffTrace() ? [] : promise().bars ?? []).map(([node, first, last, , tone, , width]) => el('path', {
+    class: 'bar', stroke: `var(--${tone}-edge)`, 'stroke-width': width,
+    d: `M${barX(grid, node)} ${grid.y(first) + 2}V${(grid.y(last) ?? ruleY(grid, last)) - 2}`,
+  }))
 }
 
 /** Lifelines have the colour of the node's state; they are dotted while it is down. */
@@ -249,7 +278,8 @@ function messagesOf(steps, grid, reach) {
       item.isLost && !isLate
         ? el('path', { class: 'stop', d: `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` })
         : el('path', { class: isLate ? 'tip late' : 'tip', d: `M${stop} ${y}l${-turn * 9} -4.5v9z` }))
-    const fate = item.isLate ? ' too late' : item.isLost ? ' lost' : ''
+    const isDiscarded = item.isLate && steps[item.end - 1].crashed && promise().stories?.length > 0
+    const fate = isDiscarded ? ' discarded' : item.isLate ? ' too late' : item.isLost ? ' lost' : ''
     const label = grid.narrow ? words : withoutFields(words, Math.abs(near - x) - 16 - widthOf(fate, 12, 600), 12)
     labels.push(labelOf(label + fate, item, near - turn * 12, turn, grid))
   }

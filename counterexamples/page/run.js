@@ -51,7 +51,7 @@ const repeatsAfter = () => promise().loop ?? promise().roundAfter ?? null
 function currentRun() {
   let here = stateOf(promise().start)
   const visited = [here], steps = []
-  for (const [edge, story] of [...taken.map((edge) => [edge]), ...continuation()]) {
+  for (const [edge, story] of [...taken.map((edge, at) => [edge, promise().stories?.[at]]), ...continuation()]) {
     const [action, target, breaks] = here.next[edge]
     const after = stateOf(target)
     if (breaks?.includes(tab)) after.distance = 0

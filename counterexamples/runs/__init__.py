@@ -3,5 +3,6 @@
 ``ordering.py`` puts independent steps into a readable order, and ``recording.py`` turns them into the steps of a trace.
 ``continuation.py`` continues a run into its trap, and ``rounds.py`` words what a stalled run repeats. ``folding.py``
 collapses unrelated steps and ``equal_rounds.py``, and ``stopped.py`` selects the undelivered messages to draw.
-``timer_notes.py`` explains the timeouts of a timed run. ``sample_runs.py`` draws complete runs for comparison.
+``spans.py`` finds when each clock of a timed run starts and ends, and ``timer_notes.py`` explains its timeouts.
+``sample_runs.py`` draws complete runs for comparison.
 """

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from everyway.counterexamples.trace import Fate, Kind, Trace, TraceMessage
+from everyway.counterexamples.trace import Fate, Kind, Trace, TraceMessage, TraceStep
 from everyway.language.action import Action
 from everyway.support.naming import enumerated
 
@@ -43,11 +43,23 @@ class Stopped(NamedTuple):
         return self.fate == _IGNORED
 
 
+MERGED = "merged"
+"""The fate of an abandoned request for which an identical one stays in flight."""
 _IN_FLIGHT = "is still in flight"
 _UNHANDLED = "is never handled"
 _IGNORED = "arrives, but is ignored"
 _Ending = tuple[TraceMessage, int, str]
 """A message, the step below which it is drawn, and its fate in words."""
+
+
+def describe_fate(message: TraceMessage, steps: Sequence[TraceStep]) -> str:
+    """Return the word for the fate of a message. In a timed run, "lost" and "too late" would mislead for some."""
+    step = steps[message.lost_by - 1] if message.lost_by and steps else None
+    if step is None or step.time is None or step.message == message.number:
+        return message.fate.value
+    if message.fate is Fate.LOST:
+        return MERGED
+    return "discarded" if step.crashed else message.fate.value
 
 
 def stopped_messages(trace: Trace) -> tuple[Stopped, ...]:

@@ -169,6 +169,7 @@ def trace_as_json(trace: Trace) -> dict[str, Any]:
         "initial": dict(trace.initial),
         "start": [{"name": name, "value": _CONSTANTS.get(value, value)} for name, value in trace.start],
         "evidence": list(trace.evidence),
+        "race": trace.race or None,
         "guilty": list(trace.guilty),
         "steps": [_step(step) for step in trace.steps],
         "continuation": [_step(step) for step in trace.continuation.steps] if trace.continuation else [],

@@ -22,7 +22,7 @@ def test_a_counterexample_has_a_time_axis(everyway, tmp_path: Path) -> None:
     assert ["14", "ms", "9"] in [row[:3] for row in rows]
     assert ["24", "ms", ">10"] in [row[:3] for row in rows]
     drawn = picture.read_text()
-    for time in ("0 ms", "1 ms", "2 ms", "3 ms", "4 ms", "5 ms", "14 ms", "24 ms"):
+    for time in ("0 ms", "1 ms", "2 ms", "3 ms", "4 ms", "5 ms", "14 ms", "24 ms (10 ms later)"):
         assert drawn.count(f">{time}</text>") == 1
 
 

@@ -1,0 +1,76 @@
+"""Spans: the steps between which each clock of a timed run measures time."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+from itertools import pairwise
+from typing import NamedTuple
+
+from everyway.language.message import Envelope, envelope_order
+from everyway.language.time.clocks import Clocks
+from everyway.language.time.outages import OutageTimer, outages_in
+from everyway.language.time.timed_system import Run
+from everyway.language.time.timers import expiring_in
+from everyway.language.time.timing import AnyTimer, Rule
+from everyway.language.world import Timer, World
+from everyway.support.duration import Interval
+
+_OUTAGE_NAMES = {"crashes": "downtime", "partitions": "partition", "cuts": "cut"}
+
+
+class Span(NamedTuple):
+    """A timer, fault, deadline or unblocked message, from step ``first`` until step ``last`` ends or resets it."""
+
+    clock: AnyTimer | Envelope
+    name: str
+    """The handler of a timer, or else a word such as "partition", "deadline" or "delay"."""
+    node: str
+    """The node that has the timer or is down, if any."""
+    first: int
+    last: int
+    """Beyond the last step if it still runs at the end."""
+    rule: Rule
+    """The bounds with which it has started."""
+    least: Fraction | None
+    """If it expires or arrives in step ``last``: the seconds for which that step had to wait."""
+    most: Fraction | None
+    """The seconds after which it is due, if it has a maximum."""
+
+
+def find_spans(clocks: Clocks, run: Run) -> list[Span]:
+    """Return the spans of a run in the order in which they end."""
+    started = dict.fromkeys(_running(clocks, run[0][1]), 0)
+    spans = []
+    for number, ((_, before), (action, after)) in enumerate(pairwise(run), 1):
+        running = _running(clocks, after)
+        for clock in list(started):
+            is_reset = isinstance(clock, Timer) and not clocks.timers.continues(clock, before, action, after)
+            if is_reset or clock not in running or clock in (expiring_in(action), action.envelope):
+                spans.append(_span(clocks, run, clock, started.pop(clock), number))
+        started = dict.fromkeys(running, number) | started
+    return spans + [_span(clocks, run, clock, first, len(run)) for clock, first in started.items()]
+
+
+def _running(clocks: Clocks, world: World) -> list[AnyTimer | Envelope]:
+    messages = sorted(clocks.situation(world).arriving, key=envelope_order)
+    return [*clocks.running(world), *outages_in(world), *messages]
+
+
+def _span(clocks: Clocks, run: Run, clock: AnyTimer | Envelope, first: int, last: int) -> Span:
+    bounds, (opening, world) = clocks.bounds, run[first]
+    closing = run[last][0] if last < len(run) else None
+    if isinstance(clock, Envelope):
+        rule = bounds.delay_rule(clock)
+        has_expired = closing and closing.kind.effects.arrives and closing.envelope == clock
+        # A message that was blocked, or is one of several equal ones, may be older than its span.
+        has_minimum = first > 0 and clock in opening.sent and clock not in run[first - 1][1].in_flight()
+    else:
+        rule = bounds.clock_rule(clock, world) if bounds.has_clock(clock) else Rule("length", "", Interval())
+        has_expired = closing and expiring_in(closing) == clock
+        has_minimum = first > 0 or not bounds.has_any_phase(clock)
+    name, node = (clock.handler, clock.node) if isinstance(clock, Timer) else (rule.kind, "")
+    if isinstance(clock, OutageTimer):
+        name, node = _OUTAGE_NAMES[clock.fault], clock.nodes[0] if clock.fault == "crashes" else ""
+    low, high = bounds.ticks(rule)
+    least = (low if has_minimum else 0) * bounds.tick if has_expired else None
+    return Span(clock, name, node, first, last, rule, least, None if high is None else high * bounds.tick)
