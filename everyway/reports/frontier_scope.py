@@ -14,6 +14,7 @@ from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
 from everyway.explorer.verdict import EARLY_HEAL
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.finding import REQUESTS_MERGED
 from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.transition_system import fault_budgets, time_mode_of
 from everyway.support.naming import enumerated
@@ -91,8 +92,9 @@ def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: boo
     if passed and is_unstated and "restarts" in occurring_faults(frontier):
         yield RENEWED_DEADLINES
     reworded = [] if is_verbose else [FAIR_REPAIRS, EARLY_HEAL]
+    omitted = [SEARCH_BOUNDED] if passed else [SEARCH_BOUNDED, REQUESTS_MERGED.code]
     yield from other_assumptions(
-        [one for one in frontier.findings if one.code not in (SEARCH_BOUNDED, *reworded)],
+        [one for one in frontier.findings if one.code not in (*omitted, *reworded)],
         with_advice=is_verbose,
     )
     if not passed:

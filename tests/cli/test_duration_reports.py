@@ -111,7 +111,7 @@ def test_equal_rounds_are_folded_unless_verbose(everyway, session):
 
 def test_a_headline_names_a_partition_and_no_timeout_that_was_due(everyway, session):
     report = text(everyway("check", session(), "--partitions", 1))
-    assert "C.is_open = False, after 1 partition" in report
+    assert "C.is_open = False at 45 s, after 1 partition" in report
     assert "the timeout of C" not in report
 
 
@@ -255,23 +255,29 @@ def test_long_times_have_natural_units_in_the_text_the_diagram_and_the_page(ever
     assert "timers: beat 1 s, evict 24 h" in report
     assert " 1 s 1 ● " in report
     assert " 24 h 1 s > 3 " in report
-    assert {"1 s", "24 h 1 s"} <= {words for words, _ in words_of(ElementTree.parse(diagram).getroot())}
+    assert {"1 s", "24 h 1 s (24 h later)"} <= {
+        words for words, _ in words_of(ElementTree.parse(diagram).getroot())
+    }
     packed = re.search(r'id="data">([^<]+)<', page.read_text(encoding="utf-8"))[1]
     [tab] = json.loads(zlib.decompress(base64.b64decode(packed)))["tabs"]
-    assert tab["times"] == ["1 s", "1 s", "24 h 1 s"]
+    assert {number: rule[0] for number, rule in tab["rules"].items()} == {
+        "1": "1 s",
+        "3": "24 h 1 s (24 h later)",
+    }
 
 
 def test_a_time_with_many_units_covers_no_other_text_of_a_diagram(everyway, session, tmp_path):
     diagram = tmp_path / "run.svg"
     everyway("check", session(*A_DAY_LATER, ('"45s"', '"23h59m58s"')), "--crashes", 0, "--diagram", diagram)
     words = words_of(ElementTree.parse(diagram).getroot())
-    assert {"23 h", "59 min", "59 s"} <= {one for one, _ in words}
+    assert "23 h 59 min 59 s (23 h 59 min 58 s later)" in {one for one, _ in words}
     assert not [(one, other) for (one, a), (other, b) in itertools.combinations(words, 2) if a.meets(b)]
 
 
 def test_a_run_names_a_tie_and_counts_in_minutes(everyway, session):
     result = everyway("check", session(('"3s"', '"3min"')), "--losses", 1, "--timeout-of", "evict=6min")
-    assert "6 min > 3 ┃ ● C times out: evict (beat of A is due at the same moment)" in text(result)
+    assert "2 × beat (3 min) ties with evict (6 min)." in text(result)
+    assert "6 min > 3 ┃ ● C times out: evict" in text(result)
 
 
 def test_a_timer_that_runs_but_never_expires_gets_no_notice(everyway, session):
@@ -320,3 +326,46 @@ def test_a_pass_without_durations_says_that_periodic_timers_start_together(every
     result = everyway("check", model, "--crashes", 0, *bounds)
     assert result.exit_code == 0
     assert "all timers start together" in text(result)
+
+
+def test_the_caveat_of_a_race_is_printed_only_if_verbose(everyway, session):
+    race, caveat = "15 × beat (3 s) ties with evict (45 s).", "rule out this run, but maybe not others"
+    report = text(everyway("check", session(), "--losses", 14))
+    assert race in report
+    assert caveat not in report
+    assert caveat in text(everyway("check", session(), "--losses", 14, "-v"))
+
+
+CALLS = (
+    ("Member(Node)", "Member(Process)"),
+    ("Coordinator(Node)", "Coordinator(Process)"),
+    (
+        'self.send("C", Beat())',
+        'self.call("C", Beat())\n\n'
+        '    @timeout(after="1s", awaiting="calls")\n    def fail(self):\n        return self.stay()',
+    ),
+    ("sender):\n        return self.stay()", "sender):\n        return self.stay().answer(Ack())"),
+)
+
+
+def test_merged_requests_are_an_assumption_only_of_a_pass(everyway, session):
+    violated = everyway("check", session(*CALLS, ('"45s"', '"10s"')), "--partitions", 1)
+    assert "is merged" in text(violated)
+    assert "abandons" not in text(violated)
+    holding = everyway("check", session(*CALLS, ("or not", "or"), ('"45s"', '"10s"')), "--partitions", 1)
+    assert "abandons several identical requests" in text(holding)
+
+
+def test_the_counts_of_steps_name_a_deadline(everyway, session):
+    model = session(
+        ("[session_stays]", '[eventually(lambda w: not w["C"].is_open, within="5s", name="closes")]')
+    )
+    assert "a deadline passes (" in text(everyway("check", model, "--crashes", 0, "-v"))
+
+
+@pytest.mark.slow
+def test_a_handler_is_not_called_idle_while_faults_are_undecided(everyway, session):
+    never_runs = session(("if self.is_open:", "if not self.is_open:"))
+    report = text(everyway("check", never_runs, "--quick", "--max-work", 0.1))
+    assert "faults are undecided" in report
+    assert "never did anything" not in report
