@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 from attrs import frozen
-from testkit.timed_designs import (
+from testkit.racing_designs import (
     HEARTBEAT,
     JOB,
     LEASE,

@@ -6,8 +6,17 @@ import itertools
 from xml.etree import ElementTree
 
 import pytest
+from testkit.racing_designs import (
+    HEARTBEAT,
+    JOB,
+    LEASE,
+    PAYMENT,
+    charged_once,
+    is_done,
+    stale_lease,
+    two_lead,
+)
 from testkit.svg_boxes import words_of
-from testkit.timed_designs import HEARTBEAT, JOB, LEASE, PAYMENT, charged_once, is_done, stale_lease, two_lead
 
 from everyway import Timing, check, eventually
 from everyway.counterexamples.drawing.layout import lay_out_picture
