@@ -58,6 +58,9 @@ def _informative(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
 def _obstacles(check: Check, decision: Decision[Explored]) -> dict[str, str]:
     if check.time_mode is not TimeMode.DURATIONS:
         return {}
+    if not decision.search.is_complete:
+        advice = decision.search.statistics.advice_on_size
+        return {prop.name: advice for prop in check.properties if advice}
     undecided = (verdict for verdict in decision.verdicts if not _is_informative(verdict))
     return {one.property.name: one.why for one in undecided if one.undecided_by is not UndecidedBy.LIMIT}
 
@@ -103,7 +106,7 @@ class CheckResult:
     largest_sizes: Mapping[str, float] = field(factory=dict, eq=False, kw_only=True)
     """How far each part of the state has grown in a probe that found no endless one."""
     obstacles: Mapping[str, str] = field(factory=dict, eq=False, kw_only=True)
-    """Why a complete search with durations has left a promise undecided, by its name, unless a limit is the reason."""
+    """Why a search with durations has left a promise undecided, by its name, if more is known than its limit."""
     lacks_dead_messages: bool = field(default=False, eq=False)
     """Whether a complete search that removes dead messages has found none."""
     lacks_symmetry: bool = field(default=False, eq=False)
@@ -201,7 +204,7 @@ class CheckResult:
             stuck_call=search.time_limit.stuck_call,
             difference=audited.difference,
             irreducible=frozenset(prop.name for prop in check.properties if search.obstacle_to(prop)),
-            obstacles=_obstacles(check, decision) if search.is_complete else {},
+            obstacles=_obstacles(check, decision),
             witness_faults={
                 verdict.property.name: _count_faults(verdict.path)
                 for verdict in decision.verdicts

@@ -17,7 +17,7 @@ from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.semantics.time_mode import TimeMode
 
 from .requests import Batches
-from .stages import bounds, deep_bugs, fault_budgets, rounds, safety, samples, sizes, table
+from .stages import bounds, deep_bugs, durations, fault_budgets, rounds, safety, samples, sizes, table
 from .state import PlanState
 
 PASS_SCALES = (1, 4, 16, 64, 256, 1024, 4096)
@@ -74,7 +74,7 @@ UNTIMED, WITH_DURATIONS = {TimeMode.NONE}, {TimeMode.DURATIONS}
 
 STAGES: Sequence[Stage] = (
     Stage("single faults", samples.sample_single_faults),
-    Stage("the border of losses", fault_budgets.find_border_of_losses, time_modes=WITH_DURATIONS),
+    Stage("cells with durations", durations.decide_table, time_modes=WITH_DURATIONS),
     Stage("no narrowing", sizes.sample_lifted),
     Stage("safety", safety.decide_within_bound),
     Stage("cheap cells", table.try_cells),
@@ -134,7 +134,9 @@ class Plan:
                 self.looks_for = "" if state.has_open_cells else stage.looks_for
                 self.is_table_final |= bool(self.looks_for) and budget_scale <= 1
                 yield from state.for_slices(stage.slices, stage.batches(state))
-                if state.is_quick and stage.is_last_if(state):
+                if (state.is_quick and stage.is_last_if(state)) or (
+                    state.has_taken_long and not _may_withdraw(state)
+                ):
                     return
             if state.is_quick and not state.has_open_cells:
                 return

@@ -18,6 +18,8 @@ from .requests import CONTINUED_WORK, MAX_DEPTH, SAMPLE_WIDTH, Batches, History,
 
 SHORT_OVERRUN, LONG_OVERRUN = 7, 20
 """A sample stops at one of these multiples of its estimate."""
+TIMED_OVERRUN = 3
+"""Under time bounds, a sample is the start of a complete check. The audit in Python alone takes the estimate."""
 MAX_MOVES_PER_STATE = 1.5
 """The sample of a counter is continued only if it has called the model at most this often for each state."""
 ENDLESS_SAMPLE_WORK, MIN_CONTINUED_WIDTH = 4.0, 25
@@ -41,7 +43,7 @@ class SampleLimits:
         """Return the work after which a sample stops."""
         space = self._evidence.space
         if self._evidence.time_mode.is_timed:
-            return request.work  # under time bounds, a sample is the start of a complete check
+            return TIMED_OVERRUN * request.work
         if request.is_continued:
             return math.inf
         if self._evidence.bounding.is_endless(request.config) and not (request.is_deep or request.bound):

@@ -33,7 +33,7 @@ _VECTORS: dict[str, np.dtype[np.generic]] = {
 }
 """The vectors of a search in their order, with the types of their items."""
 _OPTIONS = ("merging", "simulates", "max_states", "max_depth", "priorities", "in_region", "known_locations")
-_COUNTERS = ("transitions", "cut", "depth", "scanned", "zone_count")
+_COUNTERS = ("transitions", "comparisons", "cut", "depth", "scanned", "zone_count")
 
 
 class Status(IntEnum):

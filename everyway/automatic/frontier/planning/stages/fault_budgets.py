@@ -6,6 +6,7 @@ import itertools
 
 from everyway.automatic.frontier.checks.work import work_of
 from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES
+from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.implications import is_held, open_promises
 from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState, explicit
@@ -16,26 +17,30 @@ from everyway.language.time.timing import Bounds
 from .sizes import complete_samples
 
 MAX_BORDER = 200
-"""The most losses that are tried one by one."""
+"""The largest finite number of losses that is tried."""
 
 
 def find_border_of_losses(state: PlanState) -> Batches:
     """Find how many losses each promise survives. That is how many retries fit in a wait."""
     space, evidence = state.space, state.evidence
-    timing = evidence.check.timing
     for axis in state.faults:
-        if axis.name != "losses" or timing is None:
+        if axis.name != "losses":
             continue
         yield explicit([state.raised(axis)], state.cell_work)
         if state.raised(axis) not in evidence.complete:
             return
-        # A bound on a counter must leave room for the longest timer. A lower one would hide the border.
-        rises = FIRST_RISES + min(Bounds(evidence.check.system, timing).most_rounds, MAX_BORDER)
+        rises = rises_for_longest_timer(evidence)  # a lower bound would hide the border
         yield [Request(space.alone(axis, ANY), state.cell_work, rises=rises)]
         tried: set[int] = set()
         while counts := {_next_count(state, axis, name, rises) for name in evidence.properties} - tried - {0}:
             tried.add(min(counts))
             yield [Request(space.alone(axis, min(counts)), state.cell_work, rises=rises)]
+
+
+def rises_for_longest_timer(evidence: Evidence) -> int:
+    """Return the level of the bound that leaves a counter room for the longest timer, given time bounds."""
+    assert evidence.check.timing is not None
+    return FIRST_RISES + min(Bounds(evidence.check.system, evidence.check.timing).most_rounds, MAX_BORDER)
 
 
 def _next_count(state: PlanState, axis: Axis, name: str, rises: int) -> int:
