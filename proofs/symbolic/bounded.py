@@ -7,7 +7,6 @@ over k + 1 frames. If it is unsatisfiable together with a violation, no such run
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
 from functools import partial
 
 from attrs import frozen
@@ -137,12 +136,7 @@ def _alike(one: World, other: World) -> bool:
 
 
 def search(
-    bounded: BoundedChecker,
-    depth: int,
-    *,
-    deadline: float | None = None,
-    first: int = 0,
-    on_progress: Callable[[int], None] | None = None,
+    bounded: BoundedChecker, depth: int, *, deadline: float | None = None, first: int = 0
 ) -> BoundedAnswer:
     """Search for a shortest counterexample of at most ``depth`` steps.
 
@@ -151,7 +145,6 @@ def search(
         depth: the maximum run length.
         deadline: when to stop, as a value of ``time.monotonic``. A checker that was stopped cannot be used again.
         first: the first length to try. Shorter runs must be known to satisfy the property.
-        on_progress: called with each completed length.
     """
     done = first - 1
     bounded.solver.deadline = deadline
@@ -165,6 +158,4 @@ def search(
         if path is not None:
             return BoundedAnswer(done, path)
         done = length
-        if on_progress is not None:
-            on_progress(length)
     return BoundedAnswer(done, None)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import builtins
 import math
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -75,7 +75,6 @@ def decide(
     depth: Count = DEPTH,
     max_k: int = MAX_K,
     max_seconds: Duration | None = None,
-    on_progress: Callable[[str], None] | None = None,
     others: Sequence[Property] = (),
 ) -> SymbolicVerdict:
     """Search for a shortest violation of an invariant, and for a proof that there is none.
@@ -86,7 +85,6 @@ def decide(
         depth: the maximum run length of the bounded search.
         max_k: the largest k for k-induction.
         max_seconds: the overall time limit.
-        on_progress: called with progress messages.
         others: the promises that are checked beside it, so that no notice calls them unused.
 
     Raises:
@@ -99,7 +97,6 @@ def decide(
     deadline = None if max_seconds is None else started + max_seconds
     # The solver keeps the deadline itself, but computing local states and clauses must be aborted.
     abort_at = deadline or math.inf
-    report = on_progress or (lambda words: None)
     automata = Automata(system)
     claim = Claim(prop, automata)
     findings = admit(system, prop, max_seconds, others=others)
@@ -127,13 +124,7 @@ def decide(
     def search_to(until: int) -> SymbolicVerdict | None:
         """Search runs of up to ``until`` steps. Return a verdict if one is a violation or the search stopped early."""
         first = facts.get("depth", -1) + 1
-        answer = search(
-            bounded,
-            until,
-            deadline=deadline,
-            first=first,
-            on_progress=lambda length: report(f"no run of {length} steps violates it"),
-        )
+        answer = search(bounded, until, deadline=deadline, first=first)
         facts["depth"] = answer.depth
         if answer.path is not None:
             violation = prop.judge(answer.path[-1].state)
@@ -146,17 +137,14 @@ def decide(
             return ended
         why = ""
         try:
-            report("computing each node's states")
             run_until(abort_at, automata.close)
             run_until(abort_at, partial(reject_repeated_sends, automata))
             induction = run_until(abort_at, partial(Induction, automata))
             for size in (2, 3):
                 if size == 3 and (ended := search_to(depth)) is not None:
                     return ended
-                report(f"looking for lemmas, {size} facts at a time")
                 run_until(abort_at, partial(induction.find_lemmas, size, deadline))
                 for k in range(min(depth, max_k) + 1):
-                    report(f"{len(induction.lemmas)} lemmas; induction over {k} steps")
                     proof = run_until(abort_at, partial(induction.prove, claim, k, deadline))
                     if proof.is_proved and run_until(abort_at, partial(induction.check_lemmas, deadline)):
                         lemmas = tuple(describe_lemma(lemma) for lemma in induction.lemmas)
