@@ -158,14 +158,12 @@ def _handler_names(system: System) -> set[str]:
     return {handler.name for kind in system.node_classes for handler in handlers_of(kind)}
 
 
-def find_divergence(
-    run: Sequence[Transition], other: TransitionSystem, *, by_label: bool
-) -> Divergence | None:
+def find_divergence(run: Sequence[Transition], other: TransitionSystem) -> Divergence | None:
     """Return the first step of a run that another system takes differently, or None.
 
-    With ``by_label``, nodes are compared by their labels instead of their fields, which leaves out mere bookkeeping.
+    Nodes are compared by their labels instead of their fields, which leaves out mere bookkeeping.
     """
-    follower = _closest_follower(run, other, by_label=by_label)
+    follower = _closest_follower(run, other, by_label=True)
     number = len(follower.taken)
     if number == len(run):
         return None
