@@ -19,20 +19,17 @@ from everyway.explorer.resolvers.misnamed_promises import refuse_misnamed_promis
 from everyway.explorer.resolvers.promises import resolve_promises
 from everyway.invariants.machinery.connection import connect, describe_connection
 from everyway.invariants.machinery.property import PropertyKind, claim_of
-from everyway.language import UsageError
+from everyway.language import System, UsageError
 from everyway.language.transition_system import model_of
 from everyway.proofs.cli.findings import print_findings
 from everyway.proofs.reports.symbolic_json import verdict_as_json
-from everyway.proofs.symbolic import decide
+from everyway.proofs.symbolic import SymbolicVerdict, decide
 from everyway.reports.exit_codes import exit_code_of
 from everyway.reports.wording import MARKS, short_subject
 from everyway.support.naming import counted
 
 if TYPE_CHECKING:
     from rich.console import Console
-
-    from everyway.language import System
-    from everyway.proofs.symbolic import SymbolicVerdict
 
 
 @command(

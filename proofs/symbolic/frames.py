@@ -11,7 +11,7 @@ from collections import Counter
 
 from attrs import frozen
 
-from everyway.language import World
+from everyway.language import UsageError, World
 
 from .automata import Automata
 from .sat import Solution, Solver
@@ -209,8 +209,6 @@ def reject_repeated_sends(automata: Automata) -> None:
 
     The counters can only grow by one in each step.
     """
-    from everyway.language import UsageError
-
     if automata.is_set:
         return
     for label in automata.labels:
