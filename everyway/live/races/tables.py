@@ -17,6 +17,8 @@ from typing import NamedTuple
 
 from attrs import evolve
 
+from everyway.support.components import reachable_from
+
 from ..postgres.snapshot import (
     FIRST_USER_OID,
     IS_NOT_IN_EXTENSION,
@@ -135,11 +137,8 @@ class TableReader:
 
     def find_used_tables(self, statements: Iterable[str]) -> set[str]:
         """Return the tables that masked statements may use: by name, or through views, functions and partitions."""
-        names: set[str] = set()
-        pending = _find_words(" ".join(statements))
-        while pending:
-            names |= pending
-            pending = {used for name in pending for used in self._definitions.get(name, ())} - names
+        words = _find_words(" ".join(statements))
+        names = reachable_from(words, lambda name: self._definitions.get(name, ()))
         return {
             table_name(relation)
             for relation in self.snapshot.relations.values()

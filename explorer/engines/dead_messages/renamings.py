@@ -14,6 +14,7 @@ from everyway.explorer.engines.tables.protocol import ProtocolTables
 from everyway.explorer.engines.tables.symmetry.symmetry import Symmetry
 from everyway.explorer.renaming import rename_nodes
 from everyway.language.message import Envelope
+from everyway.support.components import reachable_from
 
 T = TypeVar("T", bound=Hashable)
 Edge = tuple[int, int, int]
@@ -68,16 +69,11 @@ class Renamings:
         return self._close(receipts, rename)
 
     def _close(self, items: Iterable[T], rename: Callable[[T, int], T]) -> set[T]:
-        found = set(items)
-        waiting = list(found) if self._generators else []
-        while waiting:
+        def images(item: T) -> list[T]:
             self._tables.time_limit.check()
-            item = waiting.pop()
-            for generator in range(len(self._generators)):
-                if (image := rename(item, generator)) not in found:
-                    found.add(image)
-                    waiting.append(image)
-        return found
+            return [rename(item, generator) for generator in range(len(self._generators))]
+
+        return reachable_from(items, images) if self._generators else set(items)
 
     def _part_of(self, name: str) -> int:
         return self._tables.nodes[self._tables.system.roster.position[name]]
