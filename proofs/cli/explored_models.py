@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from everyway.cli.progress import progress
-from everyway.cli.summary import COLUMN
+from everyway.cli.summary import COLUMN, STYLES
 from everyway.cli.terminal import say
 from everyway.explorer import Outcome
 from everyway.proofs.bridge.refinement_check import RefinementResult, check_refinement
@@ -20,8 +20,6 @@ from .refinement_report import as_report, draw_first
 
 if TYPE_CHECKING:
     from rich.console import Console
-
-_STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN: "yellow"}
 
 
 def check_bridges(theory: type[Theory]) -> tuple[RefinementResult, ...]:
@@ -41,7 +39,7 @@ def print_bridge_results(found: Sequence[RefinementResult], console: Console) ->
         say(
             console,
             words,
-            _STYLES[comparison.outcome] if comparison.outcome is not Outcome.HOLDS else "",
+            STYLES[comparison.outcome] if comparison.outcome is not Outcome.HOLDS else "",
             lead=lead,
             lead_style="dim",
             column=COLUMN,

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import evolve
 
 from everyway.cli.progress import spinner
 from everyway.cli.summary import COLUMN
-from everyway.cli.terminal import console, print_json, say
+from everyway.cli.terminal import console, print_json
 from everyway.proofs.bridge.explored_structures import ExploredStructures
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.houdini.invariant import Dropped, Invariant, Stage
@@ -24,12 +24,7 @@ from everyway.reports.exit_codes import exit_code_of
 from everyway.support.naming import counted
 
 from .options import ProofOptions
-
-if TYPE_CHECKING:
-    from rich.console import Console
-
-_MARKS = {Outcome.PROVED: "✓", Outcome.REFUTED: "✗", Outcome.UNKNOWN: "?"}
-_STYLES = {Outcome.PROVED: "green", Outcome.REFUTED: "bold red", Outcome.UNKNOWN: "yellow"}
+from .proof_report import MARKS, STYLES, TheoryPrinter
 
 
 def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
@@ -74,10 +69,7 @@ def confirm_goals(found: Invariant) -> Invariant:
     return evolve(found, goals={**found.goals, **unknown})
 
 
-class _Printer:
-    def __init__(self, console: Console) -> None:
-        self.console = console
-
+class _Printer(TheoryPrinter):
     def print(
         self,
         theory: type[Theory],
@@ -89,8 +81,8 @@ class _Printer:
         self._say(f"{title(theory)}: {theory.about()}", "bold")
         self.console.print()
         for goal, result in found.goals.items():
-            mark = _MARKS[result]
-            self._say(f"{mark} {goal}  {_headline(found, result)}", _STYLES[result])
+            mark = MARKS[result]
+            self._say(f"{mark} {goal}  {_headline(found, result)}", STYLES[result])
         self.console.print()
         for lead, words in _origins(found, seen):
             self._say(words, lead=lead)
@@ -115,10 +107,6 @@ class _Printer:
         for number, one in enumerate(conjuncts):
             words = format_formula(one.formula)
             self._say(words, lead="" if number else lead, column=COLUMN)
-
-    def _say(self, words: str, style: str = "", *, lead: str = "", column: int | None = None) -> None:
-        place = (COLUMN if lead else 0) if column is None else column
-        say(self.console, words, style, lead=lead, lead_style="dim", column=place)
 
 
 def _headline(found: Invariant, outcome: Outcome) -> str:

@@ -35,17 +35,25 @@ from everyway.support.naming import counted, enumerated
 if TYPE_CHECKING:
     from rich.console import Console
 
-_MARKS = {Outcome.PROVED: "✓", Outcome.REFUTED: "✗", Outcome.UNKNOWN: "?"}
-_STYLES = {Outcome.PROVED: "green", Outcome.REFUTED: "bold red", Outcome.UNKNOWN: "yellow"}
+MARKS = {Outcome.PROVED: "✓", Outcome.REFUTED: "✗", Outcome.UNKNOWN: "?"}
+STYLES = {Outcome.PROVED: "green", Outcome.REFUTED: "bold red", Outcome.UNKNOWN: "yellow"}
 _MAX_NAME_WIDTH = 34
 _GAP = 2
 
 
-class ProofPrinter:
-    """Prints one proof."""
+class TheoryPrinter:
+    """Base of the printers of results about a theory."""
 
     def __init__(self, console: Console) -> None:
         self.console = console
+
+    def _say(self, words: str, style: str = "", *, lead: str = "", column: int | None = None) -> None:
+        place = (COLUMN if lead else 0) if column is None else column
+        say(self.console, words, style, lead=lead, lead_style="dim", column=place)
+
+
+class ProofPrinter(TheoryPrinter):
+    """Prints one proof."""
 
     def print(self, theory: type[Theory], proof: Proof, explore: str, *, verbose: bool) -> None:
         """Print the outcome, the obligations, what was proved, and the counterexamples to induction.
@@ -84,15 +92,11 @@ class ProofPrinter:
 
     # Lines.
 
-    def _say(self, words: str, style: str = "", *, lead: str = "", column: int | None = None) -> None:
-        place = (COLUMN if lead else 0) if column is None else column
-        say(self.console, words, style, lead=lead, lead_style="dim", column=place)
-
     def _verdict(self, name: str, words: str, outcome: Outcome) -> None:
         """Print a mark and a name, followed by the outcome on the same or the next line."""
-        lead = f" {_MARKS[outcome]} {name}"
+        lead = f" {MARKS[outcome]} {name}"
         column = len(lead) + 2 if len(lead) <= _MAX_NAME_WIDTH else 3
-        style = _STYLES[outcome]
+        style = STYLES[outcome]
         say(self.console, words, style, lead=lead, lead_style=style, column=column)
 
     def _raw(self, parts: Iterable[tuple[str, str]]) -> None:
@@ -158,9 +162,9 @@ class ProofPrinter:
         self._say(decidable, lead="decidable", column=COLUMN + 1)
         self.console.print()
         for obligation in proof.obligations:
-            mark = _MARKS[obligation.outcome]
+            mark = MARKS[obligation.outcome]
             line = f" {mark} {obligation.seconds:>7.3f} s  {obligation.name}"
-            self._raw([(line, "" if obligation.outcome is Outcome.PROVED else _STYLES[obligation.outcome])])
+            self._raw([(line, "" if obligation.outcome is Outcome.PROVED else STYLES[obligation.outcome])])
 
     def _print_proved(self, theory: type[Theory], proof: Proof) -> None:
         specification = proof.specification
@@ -195,7 +199,7 @@ class ProofPrinter:
         )
 
     def _refuted(self, proof: Proof, obligation: Obligation) -> None:
-        self._say(f"{_MARKS[Outcome.REFUTED]} {obligation.name}", "bold red")
+        self._say(f"{MARKS[Outcome.REFUTED]} {obligation.name}", "bold red")
         counterexample = obligation.counterexample
         if counterexample is None:
             self._say("z3 found a counterexample, but could not minimise it within the limits.", column=2)
