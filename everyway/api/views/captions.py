@@ -61,12 +61,15 @@ def describe_verdict(report: Report, verdict: Verdict) -> str:
         from everyway.counterexamples.explaining.headline import describe_loop
 
         return f"violated: {describe_loop(verdict.loop or 0, verdict.length or 0)}"
-    reason = (
-        f": {shorten_reason(verdict.broken.reason)}"
-        if verdict.broken is not None and verdict.broken.reason
-        else ""
-    )
+    reason = reason_suffix(verdict)
     return f"violated in {steps}{reason}" if verdict.length else f"violated from the start{reason}"
+
+
+def reason_suffix(verdict: Verdict) -> str:
+    """Return a colon and the reason that the predicate gave for a violation; empty if it gave none."""
+    if verdict.broken is None or not verdict.broken.reason:
+        return ""
+    return f": {shorten_reason(verdict.broken.reason)}"
 
 
 def format_fairness(fairness: Fairness, declared: Fairness | None = None) -> str:
