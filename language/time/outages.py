@@ -11,6 +11,7 @@ from everyway.language.action import Action, Kind
 from everyway.language.faults import Faults
 from everyway.language.message import NodeId
 from everyway.language.world import World
+from everyway.support.errors import UsageError
 
 from .rules import Timing
 
@@ -47,10 +48,17 @@ def outage_ended_by(action: Action) -> OutageTimer | None:
 def with_repairs(faults: Faults, timing: Timing) -> Faults:
     """Return budgets that let each fault with a length end. Otherwise its timer would stop time.
 
-    The nodes that are exempt from restarts are also exempt from crashes.
+    The nodes that are exempt from restarts are also exempt from crashes. Raises ``UsageError`` if no budgets can.
     """
     if timing.length_of("crashes") is not None:
         faults = evolve(faults, restarts=faults.crashes)
-    if timing.length_of("partitions") is not None or timing.length_of("cuts") is not None:
-        faults = evolve(faults, heals=None)
-    return faults
+    link_faults = [kind for kind in ("partitions", "cuts") if getattr(faults, kind)]
+    ending = [kind for kind in link_faults if timing.length_of(kind) is not None]
+    if not ending:
+        return faults
+    if ending != link_faults and faults.heals is not None:
+        raise UsageError(
+            f"partitions and cuts share the budget of heals, but only {ending[0]} have a length. Give both a length, "
+            "or leave out --heals."
+        )
+    return evolve(faults, heals=None)

@@ -220,10 +220,7 @@ def test_a_border_of_thousands_of_units_is_confirmed(everyway, session):
     ]
 
 
-@pytest.mark.xfail(
-    strict=True, reason="the advice is added by the examination of waits, which zones never reach"
-)
-def test_a_wait_beside_a_growing_counter_says_how_to_get_a_verdict(everyway, session):
+def test_a_wait_beside_a_growing_counter_is_drawn_as_a_stall(everyway, session):
     model = session(
         PINGS_WITH_A_PHASE,
         ("is_odd: bool = volatile(False)", "beats: int = durable(0)"),
@@ -231,8 +228,8 @@ def test_a_wait_beside_a_growing_counter_says_how_to_get_a_verdict(everyway, ses
         ("[session_stays]", '[eventually(lambda w: not w["C"].is_open, name="closes")]'),
     )
     report = text(everyway("check", model, "--crashes", 0, "--bound", "A.beats=3"))
-    assert "? closes: undecided" in report
-    assert "for a verdict, cap what grows in its handler" in report
+    assert "? closes: undecided: no progress in a fair run up to A.beats ≤ 168" in report
+    assert "A times out: beat" in report
 
 
 A_DAY_LATER = (

@@ -11,6 +11,6 @@ states each one, its conditions, and why it is exact.
 - ``judge.py`` evaluates a promise, and records what it reads.
 - ``runs.py`` repeats a run of the search on the reference semantics.
 - ``occurrences.py`` counts the kinds of steps that occurred, for the notices about what never happens.
-- ``unhandled.py`` and ``read_tree.py`` save calls of handlers and of promises. ``numbering.py`` numbers values.
+- ``unhandled.py`` and ``read_tree.py`` save calls of handlers and of promises.
 - ``kernel.c`` and its headers hold the search and the reductions; ``kernel.py`` calls them.
 """

@@ -19,9 +19,9 @@ from everyway.language.action import Kind
 from everyway.language.observer import Event, Observer, constant_fields
 from everyway.language.recording import Recorder
 from everyway.language.system import System
+from everyway.support.numbering import Numbering
 
 from .conditions import NotReducibleError
-from .numbering import Numbering
 
 NO_EVENT = 0
 RESEND_FIELDS = ("sent", "unsent", "is_repeated", "")

@@ -14,9 +14,9 @@ from everyway.language.action import Action, Kind
 from everyway.language.reads import Parts, Read
 from everyway.language.recording import Reads, Recorder
 from everyway.support.errors import ModelError
+from everyway.support.numbering import Numbering
 
 from .kernel import NONE
-from .numbering import Numbering
 from .read_tree import ReadTree
 from .symmetry import Symmetry
 from .tables import Tables

@@ -17,10 +17,10 @@ from everyway.language.message import NodeId
 from everyway.language.world import World
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
+from everyway.support.numbering import Numbering
 
 from .events import Occurrence
 from .kernel import NONE
-from .numbering import Numbering
 from .tables import SPONTANEOUS, Link, Local, Move, NetworkMove, Tables
 
 MAX_PERMUTATIONS = 120

@@ -24,13 +24,13 @@ from everyway.language.semantics.resending import copy_limit
 from everyway.language.system import System
 from everyway.language.world import World
 from everyway.support.errors import ModelError
+from everyway.support.numbering import Numbering
 
 from .budgets import Budgets
 from .conditions import EndlessDuplicatesError, NotReducibleError
 from .events import NO_EVENT, Events, Occurrence
 from .kernel import NONE
 from .node_bound import NodeBound
-from .numbering import Numbering
 from .unhandled import UnhandledCache
 
 SPONTANEOUS = -1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 from functools import cache
-from typing import Generic, TypeVar
+from typing import TypeVar
 
 import numpy as np
 
@@ -13,6 +13,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.action import Action
 from everyway.language.time.timing import AnyTimer
 from everyway.language.world import World
+from everyway.support.numbering import Numbering
 
 from .location import Edge, Location, LocationGraph
 from .step_graph import TimerBits
@@ -20,23 +21,9 @@ from .step_graph import TimerBits
 T = TypeVar("T", bound=Hashable)
 
 
-class Numbered(Generic[T]):
-    """Values in the order of their first use."""
-
-    def __init__(self) -> None:
-        self.values: list[T] = []
-        self._numbers: dict[T, int] = {}
-
-    def number_of(self, value: T) -> int:
-        """Return the position of a value; a new one gets the next."""
-        number = self._numbers.setdefault(value, len(self.values))
-        if number == len(self.values):
-            self.values.append(value)
-        return number
-
-    def numbers_of(self, values: Iterable[T]) -> Numbers:
-        """Return the position of each of some values."""
-        return np.fromiter(map(self.number_of, values), np.int64)
+def numbers_of(numbering: Numbering[T], values: Iterable[T]) -> Numbers:
+    """Return the number of each of some values; a new one gets the next."""
+    return np.fromiter(map(numbering.number, values), np.int64)
 
 
 class PlainTable:
@@ -45,9 +32,9 @@ class PlainTable:
     def __init__(self, graph: LocationGraph) -> None:
         self.graph = graph
         self.bits = TimerBits()
-        self.locations = Numbered[Location]()
-        self.actions = Numbered[Action]()
-        self._worlds = Numbered[World]()
+        self.locations = Numbering[Location]()
+        self.actions = Numbering[Action]()
+        self._worlds = Numbering[World]()
         self._ended: dict[Edge, int] = {}
 
     def action(self, number: int) -> Action:
@@ -63,7 +50,7 @@ class PlainTable:
 
     def worlds(self, locations: Numbers) -> Numbers:
         """Return numbers that are equal for the locations with equal worlds."""
-        return self._worlds.numbers_of(location.world for location in self._decoded(locations))
+        return numbers_of(self._worlds, (location.world for location in self._decoded(locations)))
 
     def running(self, locations: Numbers) -> Numbers:
         """Return the set of running timers in each location."""

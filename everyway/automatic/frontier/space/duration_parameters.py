@@ -10,6 +10,7 @@ from everyway.explorer.search import StateSearch
 from everyway.language import Budget, Faults, Model, Protocol, System, World
 from everyway.language.arguments import with_parameters
 from everyway.language.handler import handlers_of
+from everyway.language.time.durations import duration_if_defined
 from everyway.language.time.timing import has_durations
 from everyway.support.duration import Interval
 
@@ -26,19 +27,16 @@ def is_duration(model: Model, name: str, usual: int) -> bool:
     for value in (usual + 1, usual - 1, usual + 2, usual + 3):  # a duration such as ttl // 3 changes in steps
         with suppress(Exception):  # the model may not support this value
             other = with_parameters(model, {name: value})
-            if model.declared_timing() != other.declared_timing() or _durations(model) != _durations(other):
-                return _untimed_behaviour(model) == _untimed_behaviour(other)
+            (own, own_durations), (changed, changed_durations) = _probe(model), _probe(other)
+            if model.declared_timing() != other.declared_timing() or own_durations != changed_durations:
+                return own == changed
     return False
 
 
-def _durations(model: Protocol) -> list[Interval | None]:
-    nodes = System(model).start.values()
-    return [handler.duration(node) for node in nodes for handler in handlers_of(type(node))]
+def _probe(model: Protocol) -> tuple[list[object], list[Interval | None]]:
+    """Return the behaviour in the first states without time, and the durations of the timers in them.
 
-
-def _untimed_behaviour(model: Protocol) -> list[object]:
-    """Return the step to each of the first states, and the values in which that state differs from the start.
-
+    The behaviour has the step to each state, and the values in which that state differs from the start.
     Unchanged values are left out, because the field that holds the parameter is among them.
     """
     system = System(model, PROBED_FAULTS, timeouts="early")
@@ -49,7 +47,10 @@ def _untimed_behaviour(model: Protocol) -> list[object]:
     for world, (source, action) in zip(search.states, search.arrivals, strict=True):
         changed = [new for old, new in zip(first, _values(world), strict=True) if new != old]
         behaviour.append((source, action and (action.node, action.handler), changed))
-    return behaviour
+    nodes = dict.fromkeys(node for world in search.states for node in world)
+    return behaviour, [
+        duration_if_defined(handler, node) for node in nodes for handler in handlers_of(type(node))
+    ]
 
 
 def _values(world: World) -> list[object]:

@@ -242,7 +242,11 @@ def test_a_fault_without_a_length_may_last_beside_one_that_ends(lasting, expecte
 def test_a_length_for_one_kind_of_link_fault_gives_the_other_kind_no_heals(limited, other):
     options = {other: 1, "heals": 0, "fairness": Fairness(heals="weak")}
     assert outcome(Beats(), heard, {}, **options) is VIOLATED
-    assert outcome(Beats(), heard, {limited: "5s"}, **options, **{limited: 1}) is VIOLATED
+    assert outcome(Beats(), heard, {limited: "5s"}, **options) is VIOLATED
+    with pytest.raises(
+        UsageError, match=f"only {limited} have a length. Give both a length, or leave out --heals"
+    ):
+        outcome(Beats(), heard, {limited: "5s"}, **options, **{limited: 1})
 
 
 @pytest.mark.parametrize(("lasting", "expected"), [({}, VIOLATED), ({"crashes": "5s"}, HOLDS)])

@@ -1,4 +1,4 @@
-"""Numbers for the values that the kernel handles."""
+"""Numbers for values, so that arrays and compiled code can refer to them."""
 
 from __future__ import annotations
 
