@@ -24,6 +24,7 @@ from everyway.language import (
     NodeId,
     Protocol,
     Steps,
+    Timing,
     World,
     assume,
     choice,
@@ -433,3 +434,15 @@ class Cooperative(TwoPhaseCommit):
     def participant(self, name: NodeId, names: list[NodeId]) -> Participant:
         others = frozenset(names) - {name}
         return CooperativeParticipant(coordinator="C", peers=others)
+
+
+class Timed(TwoPhaseCommit):
+    """With real clocks: a prepared participant waits for as long as the coordinator is down."""
+
+    variant = "timed"
+    timing = Timing("0s", timeouts={"coordinator": "1s", "participant": "2s"})
+    assumes = (assume("decided in time", losses=2, crashes=0, partitions=0),)
+
+    def promises(self) -> Iterable[Property]:
+        in_time = commit_promises.decided_in_time(self.participants)
+        return [atomic_commit.agreement, in_time, atomic_commit.commit_is_possible]
