@@ -313,6 +313,18 @@ LEADER_AND_WORKERS = (
         "Chandra & Toueg 1996",
     ),
     make_claim(
+        "lw.reassign-deadline",
+        "A timeout bounds the time until a crashed worker's task is reassigned.",
+        Ruling.TRUE,
+        "That takes at most the timeout of 3 s. With a heartbeat every second, a partition of 2 s has the "
+        "same effect, and the task runs twice.",
+        (
+            holds(leader_workers.Timed(), leader_workers.reassigned_in_time, crashes=ONE_WORKER),
+            violated(leader_workers.Timed(), leader_workers.exactly_once, partitions=1),
+        ),
+        "Dean & Ghemawat 2004, section 3.3",
+    ),
+    make_claim(
         "lw.at-least-once",
         "Every task is executed at least once.",
         Ruling.CONDITIONAL,

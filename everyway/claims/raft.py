@@ -138,6 +138,8 @@ CLAIMS = (
         "variation in message delay, allowing for clock drift.",
         (
             violated(Raft(entries=0), raft.the_leader_is_kept, "timeouts at any moment", length=4),
+            holds(raft.Timed(), raft.the_leader_is_kept, losses=at_most(1, "append")),
+            violated(raft.Timed(), raft.the_leader_is_kept, "150 ms of silence", losses=at_most(2, "append")),
             Calculation(
                 HeartbeatTimer(),
                 "shortest safe timeout in ms, with heartbeats every 10 ms, delays of 1 to 3 ms and 10% "
@@ -238,6 +240,17 @@ CLAIMS = (
             )
         ),
         "Ongaro & Ousterhout 2014, section 9.3",
+    ),
+    make_claim(
+        "raft.election-deadline",
+        "Staggered timeouts bound the time without a leader.",
+        Ruling.TRUE,
+        "With 150, 220 and 290 ms and one crash, it is at most 660 ms. Random timeouts may tie in every term.",
+        (
+            holds(raft.Staggered(), raft.elected_in_time, crashes=1),
+            violated(raft.Timed(terms=7), raft.elected_in_time, "at most 7 terms fit into 1 s", crashes=1),
+        ),
+        "Ongaro & Ousterhout 2014, section 5.2",
     ),
     make_claim(
         "raft.leader-append-only",

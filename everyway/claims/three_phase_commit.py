@@ -19,7 +19,8 @@ from everyway.invariants.atomic_commit import (
     yes_voters_can_decide,
 )
 from everyway.language import Action, Event, Faults, Kind, Observer, World, at_most
-from everyway.models.commit_promises import decision_stability
+from everyway.models import two_phase_commit
+from everyway.models.commit_promises import decided_in_time, decision_stability
 from everyway.models.three_phase_commit import (
     AsNoted,
     AsNotedAbort,
@@ -30,6 +31,7 @@ from everyway.models.three_phase_commit import (
     Phase,
     Policy,
     ThreePhaseCommit,
+    Timed,
     Yes,
     agreement_despite_a_late_abort,
     the_abort_came_too_late,
@@ -194,6 +196,17 @@ CLAIMS = (
             reachable(ThreePhaseCommit(2), commit_is_possible, crashes=2),
         ),
         "Skeen 1981; Bernstein et al. 1987, section 7.5",
+    ),
+    make_claim(
+        "3pc.bounded-wait",
+        "If the coordinator crashes, a participant waits for a bounded time in 3PC, but not in 2PC.",
+        Ruling.TRUE,
+        "With two participants, it waits at most two timeouts in 3PC, and in 2PC until the coordinator is back.",
+        (
+            holds(Timed(), decided_in_time(participants=2), **COORDINATOR_CRASHES),
+            violated(two_phase_commit.Timed(), decided_in_time(participants=2), **COORDINATOR_CRASHES),
+        ),
+        "Skeen 1981",
     ),
     make_claim(
         "3pc.inquiry-not-binding",

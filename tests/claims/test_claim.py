@@ -39,6 +39,7 @@ paxos.notes-strict-chooses-nothing paxos.learn-by-proposal paxos.acceptor-accept
 paxos.can-finish raft.scope raft.role-transitions raft.heartbeat-keeps-leader raft.timeout-starts-election
 raft.request-all raft.election-safety raft.split-vote-retry raft.split-repeat-probability raft.leader-append-only
 raft.log-matching raft.state-machine-safety raft.all-equal-at-commit raft.eventual-equality
+lw.reassign-deadline cap.deadline 3pc.bounded-wait raft.election-deadline
 """
 
 

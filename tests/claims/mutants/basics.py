@@ -5,7 +5,7 @@ from __future__ import annotations
 from everyway import REMOVED
 from everyway.claims import basics
 from everyway.models.cluster import Cluster, DataClient, Split, StatefulLazy
-from everyway.models.leader_workers import Assign, BackedLeader, Backup, Leader, Worker, Write
+from everyway.models.leader_workers import Assign, BackedLeader, Backup, Leader, TimedLeader, Worker, Write
 from everyway.models.split_brain import AnonymousElection, Member, NoRule, Stand, Suicide, Voter
 
 
@@ -54,6 +54,12 @@ class Idle(Worker):
     """Does nothing."""
 
     carry_out = REMOVED
+
+
+class Trusting(TimedLeader):
+    """Never suspects a worker."""
+
+    expire = REMOVED
 
 
 class Ambitious(BackedLeader):
@@ -119,6 +125,7 @@ MUTANTS = {
     "lw.roles": [Busy],
     "lw.only-leader-assigns": [Delegating],
     "lw.reassign": [Negligent],
+    "lw.reassign-deadline": [Trusting],
     "lw.at-least-once": [Idle],
     "lw.exactly-once": [Idle],
     "lw.leader-spof": [Delegating, Backup],
