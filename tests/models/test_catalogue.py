@@ -68,5 +68,7 @@ def test_an_extra_promise_belongs_to_its_model_and_not_to_its_file():
 def test_every_variant_can_check_its_extra_promises(name):
     for kind in (model(name), *model(name).variants().values()):
         if extras := getattr(kind(), "extra_promises", list)():
-            report = check(kind, [promise.name for promise in extras], max_states=20, engine="reference")
+            is_timed = kind.variant.startswith(("timed", "staggered"))  # time bounds have their own engine
+            engine = "auto" if is_timed else "reference"
+            report = check(kind, [promise.name for promise in extras], max_states=20, engine=engine)
             assert len(report.verdicts) >= len(extras)
