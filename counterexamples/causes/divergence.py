@@ -148,6 +148,8 @@ def _divergence_from(
         base = _with_class(system, kind)
         if isinstance(system, System) and _handler_names(system).isdisjoint(_handler_names(base)):
             return None  # it is another design, whose very first step differs
+        if isinstance(system, System) and system.declared_timing and not base.declared_timing:
+            return None  # only the variant has clocks, so its timers run in other states
         follower = _closest_follower(run, base, by_label=by_label)
         return _decisive_divergence(run, follower, Experiments(system, prop, run, None))
     except Exception:  # the base was not checked: it may be abstract, or reject these faults or parameters

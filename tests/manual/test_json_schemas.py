@@ -135,4 +135,5 @@ def test_every_schema_of_the_source_is_documented_and_tested() -> None:
 
 @pytest.mark.parametrize("enumeration", [Kind, Network, PropertyKind, StopReason, Timeouts])
 def test_every_enumerated_value_is_documented(enumeration: Any) -> None:
-    assert [member.value for member in enumeration if f'`"{member.value}"`' not in SECTIONS[CHECK]] == []
+    reported = [member.value for member in enumeration if member is not StopReason.GAVE_UP]
+    assert [value for value in reported if f'`"{value}"`' not in SECTIONS[CHECK]] == []

@@ -65,7 +65,15 @@ def random_extended_case(seed: int) -> TimedCase:
     while True:
         case = _ExtendedGenerator(source, is_for_liveness, features).case()
         if _extended_size(case) <= MAX_EXTENDED_SIZE and features_of(case) == features:
-            return case
+            return _without_shared_heals(case)
+
+
+def _without_shared_heals(case: TimedCase) -> TimedCase:
+    """The checker refuses a budget of heals for two kinds of faults of which only one has a length."""
+    kinds = {"partitions", "cuts"}
+    if kinds <= case.faults.keys() and len(kinds & case.lasting.keys()) == 1:
+        return evolve(case, faults={kind: count for kind, count in case.faults.items() if kind != "heals"})
+    return case
 
 
 def features_of(case: TimedCase) -> set[str]:

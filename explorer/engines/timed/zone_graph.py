@@ -27,6 +27,8 @@ class Assumptions:
     parameters: int
     matters: Callable[[Any], bool] = field(default=lambda world: True)
     """Returns whether to explore a world; steps into others are skipped."""
+    has_unknown_delay: bool = True
+    """Whether a delay of zero stands for other values too."""
     negative: set[tuple[int, ...]] = field(factory=set)
     not_positive: set[tuple[int, ...]] = field(factory=set)
 
