@@ -21,7 +21,10 @@ def advice_on_size(search: ZoneSearch) -> str:
         return ""
     fired = Counter[str]()
     for action, times in statistics.action_counts.items():
-        if action.kind is Kind.TIMEOUT:
+        if (
+            action.kind is Kind.TIMEOUT
+            and not search.bounds.handler(action.node or "", action.handler).ends_calls
+        ):
             fired[action.handler] += times
     if fired and statistics.states > MANY_ZONES_PER_WORLD * statistics.worlds:
         [(timer, _)] = fired.most_common(1)
