@@ -36,7 +36,7 @@ ENVIRONMENTS = (".venv", ".venv-everyway")
 MARKER = "everyway-launcher.lock"
 """Marks an environment as created here. It is locked during an installation."""
 STATE = "everyway-launcher.json"
-BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/engines/*/*.[ch]", "everyway/live/shim.c")
+BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/engines/**/*.[ch]", "everyway/live/shim.c")
 """Patterns of the files that the installation depends on."""
 PROGRESS = "everyway-launcher.progress"
 """The file in which setup.py lists the steps of the build."""

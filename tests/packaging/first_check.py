@@ -8,6 +8,7 @@ CHECKS = [
     ("--diagram run.png", 1, b"P1 waits forever"),
     ("--property agreement --engine diagrams", 0, b"The promise holds"),
     ("--property agreement --reduce", 0, b"reduced states"),
+    ("--variant timed --property agreement -v", 0, b"in the compiled engine"),
 ]
 
 with tempfile.TemporaryDirectory() as folder:

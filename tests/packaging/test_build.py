@@ -62,7 +62,7 @@ def test_a_working_compiler_is_used_even_if_the_one_in_cc_is_missing(monkeypatch
     not list(ROOT.glob("explorer/engines/tables/_kernel.*")), reason="needs an editable installation"
 )
 def test_the_launcher_fetches_no_compiler_while_the_kernels_are_current(monkeypatch, tmp_path):
-    for pattern in ("explorer/engines/*/*.[ch]", "explorer/engines/*/_kernel.*", "everyway/live/*shim.*"):
+    for pattern in ("explorer/engines/**/*.[ch]", "explorer/engines/**/_kernel.*", "everyway/live/*shim.*"):
         for path in ROOT.glob(pattern):
             (tmp_path / path.relative_to(ROOT)).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(path, tmp_path / path.relative_to(ROOT))

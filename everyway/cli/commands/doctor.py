@@ -32,6 +32,7 @@ def _missing_kernels() -> Iterator[tuple[str, bool, str]]:
         "tables": "tables.kernel",
         "diagrams": "decision_diagrams.mdd",
         "reduction": "reduction.kernel",
+        "zones": "timed.compiled.kernel",
     }
     for engine, module in modules.items():
         try:
