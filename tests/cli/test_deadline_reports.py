@@ -44,11 +44,11 @@ def exactly(seconds):
 
 def test_a_single_check_states_the_worst_case(everyway):
     command = ["check", PAYMENT, "--losses", 5]
-    assert "✓ in time: takes at most 2 min 45 s" in text(everyway(*command))
-    assert "takes at most 2 min 45 s" in text(everyway(*command, "-v"))
+    assert "✓ in time: takes at most 165 s" in text(everyway(*command))
+    assert "takes at most 165 s" in text(everyway(*command, "-v"))
     verdicts = values(everyway(*command, "--json"))["verdicts"]
     assert worst_cases(verdicts) == {"charged once": None, "in time": exactly(165)}
-    assert values(everyway(*command, "--brief"))["worst_cases"] == {"in time": "takes at most 2 min 45 s"}
+    assert values(everyway(*command, "--brief"))["worst_cases"] == {"in time": "takes at most 165 s"}
 
 
 def test_a_missed_deadline_has_no_worst_case(everyway):
@@ -78,7 +78,7 @@ TABLE = ["check", PAYMENT, "-p", "in-time", "--quick"]
 
 @pytest.mark.slow
 def test_a_row_of_the_table_has_the_worst_case_of_the_faults_that_it_survives(everyway):
-    row = "✗ in time any fails at 1 fails at 1 any takes at most 2 min 45 s under the faults that it survives"
+    row = "✗ in time any fails at 1 fails at 1 any takes at most 165 s under the faults that it survives"
     assert row in text(everyway(*TABLE, "--on", 1))
 
 
