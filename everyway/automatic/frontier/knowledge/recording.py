@@ -76,9 +76,8 @@ def _add_verdict(
         evidence.held[name].add(config)
         if verdict.worst_case is not None:
             known = evidence.worst_cases.get((name, config), verdict.worst_case)
-            evidence.worst_cases[name, config] = max(
-                known, verdict.worst_case
-            )  # another bound may have more runs
+            # Another bound may have more runs.
+            evidence.worst_cases[name, config] = max(known, verdict.worst_case)
         setting, level = evidence.space.split_copies(config)
         # A result has passes only if its audit has succeeded.
         evidence.doubts.add_pass(

@@ -148,9 +148,8 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
     is_hurried = climb.ended_by in _HURRIED and config != evidence.space.default
     if in_search is not None and in_search.parts:
         return with_room_for_jumps(in_search, evidence.check_at(config).system)
-    if (
-        evidence.time_mode.is_timed or is_hurried
-    ):  # a random run ignores time bounds, and takes too long for each fault
+    # A random run ignores time bounds, and takes too long for each fault.
+    if evidence.time_mode.is_timed or is_hurried:
         return in_search
     system = evidence.check_at(config).system
     # After Ctrl-C the user expects a quick exit, and the search may have been stuck in a handler.
