@@ -137,7 +137,7 @@ class _Painter:
             return
         y = layout.above_rule(layout.continued_after) - DIVIDER_HEIGHT + 4
         is_marked_later = any(number > layout.continued_after for number in layout.notes)
-        if not (is_marked_later or self.trace.round):  # the point of the picture should not be pale
+        if not (is_marked_later or self.trace.round):  # do not fade the step that the picture is about
             canvas.fade(y, layout.end)
         canvas.line(PAD, y, layout.width - PAD, y, theme.soft, 1, ' stroke-dasharray="2 4"')
         canvas.text(PAD, y + 17, CONTINUATION_HEADING, STORY_SIZE, theme.soft, "start", italic=True)

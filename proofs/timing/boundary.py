@@ -25,7 +25,7 @@ from .region import Region
 MAX_PARAMETER_VALUE = 500
 """The largest value that is tried for a parameter."""
 MAX_UNITS = 10**8
-"""The same if times are given. A border such as 3.001 s is thousands of their unit."""
+"""The largest value that is tried for a parameter, in units of the given times. 3.001 s is thousands of units."""
 
 
 @frozen

@@ -185,7 +185,7 @@ class DepthFirst:
         self.at_limit.add(numbers[~is_open])
 
     def reopen(self, is_open: Mask) -> None:
-        """Move the states of ``at_limit`` that a mask over all states selects to the stack."""
+        """Push each state of ``at_limit`` for which ``is_open``, a mask over all states, is true."""
         numbers, self.at_limit = self.at_limit.items, GrowingArray(np.int64)
         self._push(numbers, is_open[numbers])
 
