@@ -117,7 +117,7 @@ def test_a_region_is_reported_with_both_sides_of_its_border(everyway) -> None:
     assert "dmin = shortest message delay dmax = longest message delay" in text
     assert "violated delay 1..2 ms, participant 5 ms, coordinator any time" in text
     assert "holds delay 1..2 ms, participant 6 ms, coordinator any time" in text
-    assert "the answer covers all timings" in text
+    assert "the answer is exact for all timings" in text
     report = json.loads(everyway(*words, "--delay", "1..10ms", "--json").stdout)
     assert report["is_complete"]
     assert report["violated"] == [

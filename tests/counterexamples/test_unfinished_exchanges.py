@@ -181,5 +181,5 @@ def test_an_abandoned_request_that_equals_an_earlier_one_is_not_called_lost():
 
     promise = always(lambda world: world["poller"].attempts < 3, name="patient")
     text = " ".join(to_text(counterexample(Polling(), promise, partitions=1), 200).split())
-    assert "(read to limiter is merged with an identical request; :" in text
+    assert "(read to limiter is abandoned; an equal one stays in flight; :" in text
     assert "lost" not in text

@@ -31,6 +31,7 @@ from everyway import (
 )
 from everyway.language.time.timing import Bounds, Timing
 from everyway.models.lease_lock import LeaseLock
+from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 class Ping(Message): ...
@@ -228,6 +229,12 @@ def test_a_role_of_several_words_may_be_written_with_hyphens() -> None:
     timing = Timing(timeouts={"lock-service": "5ms"})
     bounds = Bounds(System(LeaseLock()), timing)
     assert str(bounds.timer_rule("L", "let_lease_run_out")) == "timeout of lock-service 5 ms"
+
+
+def test_a_timer_without_a_bound_is_named_by_its_node_if_others_of_its_role_have_one() -> None:
+    timing = Timing(timeouts={"C": "5ms", "P1": "9ms"})
+    bounds = Bounds(System(TwoPhaseCommit(), timeouts="early"), timing)
+    assert bounds.describe().endswith("; P2.stop_waiting may time out at any moment")
 
 
 def test_rules_for_special_messages_and_channels_come_before_the_general_one() -> None:
