@@ -77,7 +77,8 @@ EXPLAINED_ELSEWHERE = {
 
 LISTED_MEMBERS = {
     "Envelope": "sender to message",
-    "Verdict": "property outcome length is_shortest path broken why loop times trapped has_run unconfirmed waits",
+    "Verdict": "property outcome length is_shortest path broken why loop times trapped has_run unconfirmed waits "
+    "worst_case",
     "CheckOptions": "faults copies timing limits stop_when_decided",
     "Step": "send call answer hang_up named because weighted sending_first",
     "Protocol": "name variant fairness promises configured variants network links timeouts timing merges_copies "

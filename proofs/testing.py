@@ -65,7 +65,7 @@ def assert_proved(
     Args:
         theory: a protocol, its class or its name, or a theory.
         properties: the protocol's promises or their names; by default all its safety promises.
-        timeout: seconds that z3 may take for one query; six times as many for a protocol, whose limit is on work.
+        timeout: seconds that z3 may take for one query. A protocol gets six times this budget, counted in solver work.
         hints: ``always`` promises that are proved with the others, and serve as lemmas.
         without: kinds of fault to assume away, besides those in the protocol's ``assumes``.
         fixed: the integer parameters that keep their values. The others range over all values.

@@ -437,7 +437,7 @@ def recoverable(
         name: the property's name; by default that of the predicate.
         when: restricts the claim to states where this function is true. The protocol's ``state_constraint`` does the
             same, so exhausting a bound of the model is not a violation.
-        repairs: whether the path may use restarts and heals. If False, the live nodes must reach the goal alone.
+        repairs: whether the path may use restarts and heals. If False, only a fault with a length may end.
     """
     return _decorator(predicate, PropertyKind.RECOVERABLE, name, when, repairs)
 
