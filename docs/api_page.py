@@ -75,6 +75,50 @@ EXPLAINED_ELSEWHERE = {
 }
 """For these classes, the page only names the members, and links to the section that explains them."""
 
+LINKED_MEMBERS = {
+    "Node": {"../how-to/models.md#state-and-crashes": "can_fail can_crash"},
+    "Step": {
+        "../how-to/calls.md#methods-and-faults": "call hang_up",
+        "../how-to/models.md#handlers": "because",
+        "../how-to/liveness.md#probability": "weighted",
+        "../how-to/models.md#state-and-crashes": "sending_first",
+    },
+    "Protocol": {
+        "../how-to/models.md#common-idioms": "variant",
+        "../how-to/liveness.md#fairness": "fairness",
+        "../how-to/models.md#promises": "promises",
+        "../how-to/models.md#networks": "network links in_flight",
+        "../how-to/timeouts.md": "timeouts",
+        "../how-to/time.md#delays-and-drift": "timing",
+        "semantics.md#polls-and-retries": "merges_copies",
+        "../how-to/checks.md#assumptions-and-known-limits": "assumes",
+        "../how-to/shared-variables.md#a-table-beside-nodes": "variables",
+        "../how-to/models.md#observers": "observers",
+        "../how-to/models.md#symmetry": "interchangeable",
+        "../how-to/counters.md#bounding-a-model-by-hand": "state_constraint",
+    },
+    "Fairness": {"../how-to/liveness.md#fairness": "choices timeouts suspicions restarts exempt"},
+    "Map": {"../how-to/models.md#state-and-crashes": "put"},
+    "EverywayError": {"json.md#everyway-error1": "code file line run"},
+    "Report": {
+        "../learn/testing.md#notebooks": "draw_graph",
+        "../learn/testing.md#notices-and-assumptions": "notices assumptions",
+    },
+    "Verdict": {"../how-to/counters.md#stalls": "waits"},
+    "Outcome": {"semantics.md#verdicts": "HOLDS VIOLATED UNKNOWN"},
+    "Limits": {"../how-to/checks.md#search-order-and-limits": "max_depth max_states max_seconds"},
+    "CheckOptions": {"semantics.md#polls-and-retries": "copies"},
+    "Live": {
+        "../applications/live.md": "verify",
+        "../applications/live.md#outside-services": "service",
+        "../applications/live.md#the-search": "explore",
+        "../applications/live.md#without-a-check": "verify_serializable",
+        "../applications/live.md#a-counterexample": "replay",
+    },
+    "LiveReport": {"json.md#everyway-live1": "why schedules steps conflicts notices not_explored schedule"},
+}
+"""For these members, the page has a link to the section that explains them in place of their docstrings."""
+
 LISTED_MEMBERS = {
     "Envelope": "sender to message",
     "Verdict": "property outcome length is_shortest path broken why loop times trapped has_run unconfirmed waits "
@@ -109,7 +153,7 @@ LISTED_MEMBERS = {
 itself, or another entry or page explains them."""
 
 OMITTED_ARGUMENTS = {
-    "timeout": "method",
+    "timeout": "method unknown",
     "action": "method ranges",
     "each": "keys first",
     "always": "when",
@@ -117,6 +161,7 @@ OMITTED_ARGUMENTS = {
     "parameter": "default help",
     "recoverable": "predicate name",
     "System": "protocol network fairness copies",
+    "check": "checkpoints resumes",
     "climb": "subject properties checkpoints resumes request options",
     "compare": "first second within workers on_progress",
     "simulate": "subject walks fault_rate max_seconds on_progress",
@@ -152,7 +197,7 @@ mainly serve everyway itself.
 
 Any function may raise `UsageError` for an invalid argument, and `ModelError` for an invalid model. The page is
 generated from the docstrings; `help(everyway.check)` prints a whole one, with its examples. An argument without a
-description is explained by an earlier entry, by the section's guide, or by the [option](options.md) of that name."""
+description is explained by an earlier entry, by a guide, or by the [option](options.md) of that name."""
 
 OTHER_MODULES = """\
 ## Other public modules
@@ -231,9 +276,14 @@ def _items(title: str, body: str, omitted: list[str]) -> list[str]:
 
 def _member_lists(class_name: str, members: dict[str, Any]) -> Iterator[str]:
     listed = LISTED_MEMBERS.get(class_name, " ".join(members)).split()
+    links = {
+        name: link for link, names in LINKED_MEMBERS.get(class_name, {}).items() for name in names.split()
+    }
     items, others = [], []
     for name, member in members.items():
-        if name in listed and member.docstring and class_name not in EXPLAINED_ELSEWHERE:
+        if name in links:
+            others.append(f"[{_spelling(member)}]({links[name]})")
+        elif name in listed and member.docstring and class_name not in EXPLAINED_ELSEWHERE:
             items.append(_wrap(f"- {_spelling(member)}: {_summary(member)}", indent="  "))
         elif name in listed or name.isupper():
             others.append(f"`{name}`")

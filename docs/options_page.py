@@ -38,7 +38,7 @@ def options_page() -> str:
             ):
                 continue
             row = _describe(parameter)
-            if name == "check" or row not in of_check:
+            if name == "check" or (row not in of_check and row[1] != "As for `everyway check`."):
                 own.append(row)
         if own:
             blocks += [f"## {name}", table(("option", "meaning"), own)]
