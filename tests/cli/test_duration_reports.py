@@ -347,7 +347,7 @@ CALLS = (
 
 def test_merged_requests_are_an_assumption_only_of_a_pass(everyway, session):
     violated = everyway("check", session(*CALLS, ('"45s"', '"10s"')), "--partitions", 1)
-    assert "is merged" in text(violated)
+    assert "is abandoned" in text(violated)
     assert "abandons" not in text(violated)
     holding = everyway("check", session(*CALLS, ("or not", "or"), ('"45s"', '"10s"')), "--partitions", 1)
     assert "abandons several identical requests" in text(holding)
