@@ -78,4 +78,8 @@ def _options(report: Report, result: RepairedResult, *, in_python: bool) -> str:
             [f"restarts={restarts if restarts.isdecimal() else repr(restarts)}"] if has_more_restarts else []
         )
         return ", ".join([*keywords, f'fairness="{format_fairness(system.fairness)}"'])
-    return " ".join([*(["--restarts", restarts] if has_more_restarts else []), *fairness_arguments(system)])
+    # The model's own fairness needs no option, but the user may have to replace one.
+    fairness = fairness_arguments(system)
+    if not fairness and fairness_arguments(report.system):
+        fairness = ["--fairness", format_fairness(system.fairness)]
+    return " ".join([*(["--restarts", restarts] if has_more_restarts else []), *fairness])

@@ -47,3 +47,15 @@ def test_a_duration_is_not_taken_for_the_end_of_a_stall(everyway):
     assert result.exit_code == 3
     assert "Probable bug:" in words(result)
     assert "ends near" not in words(result)
+
+
+def test_timing_finds_at_once_that_no_length_of_a_fault_matters(everyway):
+    options = ("--variant", "timed", "--crashes", "1:C", "-p", "agreement", "--lasting", "crashes=unknown")
+    assert "agreement holds for all values of these times" in words(everyway("timing", "2pc", *options))
+
+
+def test_a_length_without_its_fault_gets_a_warning(everyway):
+    options = ("--crashes", 1, "--lasting", "crashes=1s,partitions=5s", "--bound", "beater.number=9")
+    output = words(everyway("check", f"{DESIGNS}:Watched", *options))
+    assert "--lasting partitions has no effect without such a fault; add --partitions 1" in output
+    assert "--lasting crashes has no effect" not in output

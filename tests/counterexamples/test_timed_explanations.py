@@ -39,7 +39,7 @@ def test_the_title_has_the_time_and_the_notes_have_the_race_and_the_fault():
     assert trace.title.endswith(" at 14 s, after 1 partition.")
     assert trace.notes == (
         "3 × renew (4 s) ends 2 s after expire (10 s).",
-        f"The partition lasts at least 6 s. {ANY_LENGTH}",
+        f"The partition has lasted 6 s. {ANY_LENGTH}",
     )
     assert trace_as_json(trace)["race"] == trace.race
 
@@ -72,8 +72,8 @@ def test_lost_heartbeats_race_with_their_deadline():
 @pytest.mark.parametrize(
     ("faults", "length"),
     [
-        ({"partitions": 1}, "The partition lasts at least 4 s"),
-        ({"cuts": 1}, "The cut lasts at least 4 s"),
+        ({"partitions": 1}, "The partition has lasted 4 s"),
+        ({"cuts": 1}, "The cut has lasted 4 s"),
         ({"crashes": 1, "restarts": 1}, "A is down for 4 s"),
     ],
 )
@@ -170,7 +170,7 @@ def test_heartbeats_that_arrive_in_vain_are_no_race():
 def test_a_very_long_run_gets_no_race(monkeypatch):
     monkeypatch.setattr(timer_races, "MAX_STEPS", 3)
     trace = trace_of(HEARTBEAT, two_lead, partitions=1)
-    assert trace.notes == (f"The partition lasts at least 4 s. {ANY_LENGTH}",)
+    assert trace.notes == (f"The partition has lasted 4 s. {ANY_LENGTH}",)
 
 
 def test_a_violation_names_the_deadline_that_a_restart_has_renewed():

@@ -48,7 +48,7 @@ def test_each_time_has_a_rule_and_the_late_timer_runs_until_it_is_due():
     assert rules_of("lease") == [
         ("4 s", []),
         ("8 s", [("store", "expire (10 s)"), renew]),
-        ("9 s", [("", "the partition lasts at least 6 s"), renew]),
+        ("9 s", [("", "the partition has lasted 6 s"), renew]),
         ("12 s", []),
         ("13 s", [renew]),
         ("14 s", []),

@@ -216,3 +216,39 @@ class Housekeeping(Protocol):
 
     def promises(self):
         return [keeps_up]
+
+
+# Numbered heartbeats, and a watchdog that they restart.
+
+
+@frozen
+class Watchdog(Node):
+    patience: str
+    has_fired: bool = durable(False)
+
+    @on(Beat)
+    def note(self):
+        return self.stay()
+
+    @timeout(after=lambda node: node.patience, awaiting=lambda node: "beater")
+    def fire(self):
+        if not self.has_fired:
+            return self.become(has_fired=True)
+
+
+@never
+def false_alarm(world):
+    return world["monitor"].has_fired
+
+
+@frozen
+class Watched(Protocol):
+    """With n losses, the watchdog hears nothing for n + 1 seconds."""
+
+    patience: str = parameter("4s")
+
+    def nodes(self):
+        return {"beater": Beater(), "monitor": Watchdog(self.patience)}
+
+    def promises(self):
+        return [false_alarm]
