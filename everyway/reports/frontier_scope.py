@@ -16,7 +16,6 @@ from everyway.explorer.verdict import EARLY_HEAL
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.finding import REQUESTS_MERGED
 from everyway.language.semantics.time_mode import TimeMode
-from everyway.language.transition_system import fault_budgets, time_mode_of
 from everyway.support.naming import enumerated
 
 from .frontier_table import legend, rows
@@ -32,7 +31,7 @@ from .frontier_wording import (
     skipped_searches,
     untried_faults,
 )
-from .scope import RENEWED_DEADLINES, describe_restrictions, other_assumptions
+from .scope import assumptions_about_faults, budgeted_faults, describe_restrictions, other_assumptions
 
 MAX_LINES = 3
 TEXT_WIDTH = 68
@@ -87,10 +86,10 @@ def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: boo
     yield from describe_restrictions(
         frontier.check, frontier.findings, passed, is_short=not is_verbose, is_verbose=is_verbose
     )
-    system = frontier.check.system
-    is_unstated = time_mode_of(system) is TimeMode.DURATIONS and not fault_budgets(system).restarts
-    if passed and is_unstated and "restarts" in occurring_faults(frontier):
-        yield RENEWED_DEADLINES
+    check = frontier.check
+    if passed and check.timing and check.time_mode is TimeMode.DURATIONS:
+        unstated = set(occurring_faults(frontier)) - budgeted_faults(check.system)
+        yield from assumptions_about_faults(check.timing, unstated)
     reworded = [] if is_verbose else [FAIR_REPAIRS, EARLY_HEAL]
     omitted = [SEARCH_BOUNDED] if passed else [SEARCH_BOUNDED, REQUESTS_MERGED.code]
     yield from other_assumptions(

@@ -101,6 +101,20 @@ def test_a_pass_under_restarts_says_that_they_renew_deadlines(everyway, session)
     assert "a restart renews each deadline of its node" in text(result)
 
 
+HELD_MESSAGES = "messages wait for a partition or cut to heal; only --losses drops them"
+
+
+@pytest.mark.parametrize(
+    ("kind", "budget", "is_stated"), [("partitions", 1, True), ("cuts", 1, True), ("partitions", 0, False)]
+)
+def test_a_pass_under_a_short_partition_says_that_it_loses_nothing(
+    everyway, session, kind, budget, is_stated
+):
+    result = everyway("check", session(), f"--{kind}", budget, "--lasting", f"{kind}=5s")
+    assert result.exit_code == 0
+    assert (HELD_MESSAGES in text(result)) == is_stated
+
+
 def test_equal_rounds_are_folded_unless_verbose(everyway, session):
     folded = text(everyway("check", session(), "--losses", 14))
     assert "steps 1 to 2 repeat 13 more times, for 39 s" in folded

@@ -26,7 +26,7 @@ from everyway.counterexamples.causes import timer_races
 from everyway.counterexamples.terminal import to_text
 from everyway.reports.check_json import trace_as_json
 
-ANY_LENGTH = "Without --lasting, a fault may last any time."
+ANY_LENGTH = "Unless --lasting names it, a fault may last any time."
 
 
 def trace_of(model, promise, **options):
