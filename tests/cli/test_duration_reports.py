@@ -115,6 +115,13 @@ def test_a_pass_under_a_short_partition_says_that_it_loses_nothing(
     assert (HELD_MESSAGES in text(result)) == is_stated
 
 
+@pytest.mark.parametrize("lengths", ["partitions=unknown,crashes=5s", "crashes=5s,partitions=unknown"])
+def test_timing_finds_the_unknown_in_a_list_of_lengths(everyway, session, lengths):
+    result = everyway("timing", session(), "-p", "session-stays", "--partitions", 1, "--lasting", lengths)
+    assert result.exit_code == 0
+    assert "if and only if partitions < 42 s" in text(result)
+
+
 def test_equal_rounds_are_folded_unless_verbose(everyway, session):
     folded = text(everyway("check", session(), "--losses", 14))
     assert "steps 1 to 2 repeat 13 more times, for 39 s" in folded
