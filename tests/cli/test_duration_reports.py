@@ -101,7 +101,7 @@ def test_a_pass_under_restarts_says_that_they_renew_deadlines(everyway, session)
     assert "a restart renews each deadline of its node" in text(result)
 
 
-HELD_MESSAGES = "a partition or cut delays messages, but loses none (see --losses)"
+HELD_MESSAGES = "messages wait for a partition or cut to heal; only --losses drops them"
 
 
 @pytest.mark.parametrize(
