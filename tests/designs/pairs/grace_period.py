@@ -32,7 +32,7 @@ class Client(Process):
 @frozen
 class Auth(Process):
     has_grace: bool
-    client: str = "client"
+    token_holder: str = "client"
     rotated: bool = durable(False)
     in_grace: bool = durable(False)
     revoked: bool = durable(False)
@@ -43,7 +43,7 @@ class Auth(Process):
             return self.become(rotated=True, in_grace=self.has_grace).answer(Tokens())
         return self.become(revoked=not self.in_grace).answer(Tokens())
 
-    @timeout(awaiting="client")
+    @timeout(awaiting="token_holder")
     def grace_ends(self):
         if self.in_grace:
             return self.become(in_grace=False)
