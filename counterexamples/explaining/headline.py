@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
 from everyway.counterexamples.runs.recording import Recording
@@ -15,6 +15,7 @@ from everyway.counterexamples.wording.modelled_network import network_node, with
 from everyway.counterexamples.wording.sentences import calm, capitalized, describe_write, format_steps
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind, claim_of
 from everyway.language.action import Action, Kind
+from everyway.language.calls import blocked_by_own_calls
 from everyway.language.faults import FAULTS
 from everyway.language.model import Model, without_idle_parameters, zero_sizes
 from everyway.language.node import EMPTY_LABEL, state_label
@@ -44,6 +45,18 @@ def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], compa
         return ""
     is_source = not re.fullmatch(r"[\w '’,:-]+", prop.name)  # a lambda without a name
     return "The promise is violated" if is_source else f"“{capitalized(claim_of(prop))}” is violated"
+
+
+def describe_blocked_requests(trace: Trace) -> Iterator[str]:
+    """Yield a sentence if a request waits for its receiver's own call while its sender times out, or at a stuck end."""
+    if not isinstance(end := trace.states[-1], World):
+        return
+    blocked = list(blocked_by_own_calls(end)) if trace.is_stuck else []
+    for step, before in zip(trace.steps, trace.states, strict=False):
+        if step.kind in (Kind.TIMEOUT, Kind.OTHER):  # the latter is the end of a deadline
+            blocked += [one for one in blocked_by_own_calls(before) if step.action.node in (one.sender, None)]
+    if receivers := list(dict.fromkeys(one.to for one in blocked)):
+        yield f"Requests to {enumerated(receivers)} wait: a Process takes no request while its own call is open."
 
 
 def describe_needed_faults(trace: Trace) -> str:
