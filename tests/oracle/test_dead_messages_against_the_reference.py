@@ -12,6 +12,7 @@ from dead_message_systems import (
     stored,
     system_of,
 )
+from hypothesis import reject
 from hypothesis import strategies as st
 from testkit.generated_systems import Ping
 from testkit.random_cases import tried
@@ -57,7 +58,7 @@ def test_a_reduced_search_that_is_stopped_early_reports_only_real_violations(cas
     asked = promises_about(stored, goal, random.Random(most), Ping)
     reference = Exploration(case.system(), asked, limits=Limits(max_states=300)).run()
     if not reference.is_complete:
-        return
+        reject()
     reduced = DeadMessageSearch(case.system(), asked, limits=Limits(max_states=most)).run()
     for expected, verdict in zip(reference.verdicts(), reduced.verdicts(), strict=True):
         assert verdict.outcome in (expected.outcome, Outcome.UNKNOWN)

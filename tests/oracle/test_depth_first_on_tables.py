@@ -1,6 +1,7 @@
 """Depth-first search on tables agrees with the reference explorer on small random protocols."""
 
 import pytest
+from hypothesis import reject
 from hypothesis import strategies as st
 from testkit.automata import automata, in_phase
 from testkit.generated_systems import Case, cases
@@ -73,7 +74,7 @@ def test_unbatched_search_visits_states_in_the_reference_order(case, goal, limit
 def test_batched_search_gives_the_same_results(case, goal):
     expected = Exploration(case.system(), promises(goal), search="dfs", limits=Limits(max_states=600)).run()
     if not expected.is_complete:
-        return
+        reject()
     found = TableSearch(case.system(), promises(goal), search="dfs").run()
     ours, theirs = found.statistics, expected.statistics
     assert (ours.states, ours.transitions, ours.ends) == (theirs.states, theirs.transitions, theirs.ends)

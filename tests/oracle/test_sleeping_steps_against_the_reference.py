@@ -5,7 +5,7 @@ affect are never put to sleep.
 """
 
 from attrs import evolve
-from hypothesis import event
+from hypothesis import event, reject
 from hypothesis import strategies as st
 from testkit.generated_systems import cases
 from testkit.random_cases import tried
@@ -47,7 +47,7 @@ def test_every_state_is_found_in_the_same_way(case, way):
     case = evolve(case, protocol=evolve(case.protocol, is_observed=False))
     reference = Exploration(case.system(), limits=FEW).run()
     if not reference.is_complete:
-        return
+        reject()
     tables = TableSearch(case.system(), limits=FEW, **way).run()
     event("small" if len(reference.states) < 20 else "large")
     reference.statistics.seconds = tables.statistics.seconds = 0

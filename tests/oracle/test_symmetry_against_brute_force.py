@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from hypothesis import event
+from hypothesis import event, reject
 from hypothesis import strategies as st
 from testkit.random_cases import tried
 from testkit.symmetric_promises import promises
@@ -38,7 +38,7 @@ def reduced(case: SymmetricCase, goal: int, **how) -> TableSearch:
 def test_states_are_the_orbits_and_verdicts_those_without_symmetry(way, case, goal):
     plain = reference(case, goal)
     if not plain.is_complete:
-        return
+        reject()
     found = reduced(case, goal, **WAYS[way])
     event(f"{found.statistics.states // 50 * 50} states or more")
     assert found.is_complete
@@ -60,7 +60,7 @@ def test_states_are_the_orbits_and_verdicts_those_without_symmetry(way, case, go
 def test_paths_are_runs_of_the_system_in_real_names(case, goal):
     plain = reference(case, goal)
     if not plain.is_complete:
-        return
+        reject()
     system = case.system()
     for verdict in reduced(case, goal).verdicts():
         if verdict.path is None:

@@ -2,7 +2,7 @@
 
 from itertools import pairwise
 
-from hypothesis import event
+from hypothesis import event, reject
 from hypothesis import strategies as st
 from testkit.generated_systems import SMALL, Case, cases
 from testkit.naive import Model, NaiveStep, Space, State
@@ -192,7 +192,7 @@ def test_a_search_stopped_by_the_state_limit_gives_no_wrong_verdict(case, search
     goal = is_goal(total)
     space = Space(Model(case), max_states=400)
     if not space.is_complete:
-        return
+        reject()
     exploration = explored(case, search, properties_for(goal), Limits(max_states=max_states))
     assert exploration.is_complete == (max_states >= len(space.depths))
     assert exploration.statistics.states == min(max_states, len(space.depths))
