@@ -16,6 +16,7 @@ from everyway.explorer.verdict import EARLY_HEAL
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.finding import REQUESTS_MERGED
 from everyway.language.semantics.time_mode import TimeMode
+from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated
 
 from .frontier_table import legend, rows
@@ -31,7 +32,7 @@ from .frontier_wording import (
     skipped_searches,
     untried_faults,
 )
-from .scope import assumptions_about_faults, budgeted_faults, describe_restrictions, other_assumptions
+from .scope import assumptions_about_restarts, describe_restrictions, other_assumptions
 
 MAX_LINES = 3
 TEXT_WIDTH = 68
@@ -86,10 +87,9 @@ def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: boo
     yield from describe_restrictions(
         frontier.check, frontier.findings, passed, is_short=not is_verbose, is_verbose=is_verbose
     )
-    check = frontier.check
-    if passed and check.timing and check.time_mode is TimeMode.DURATIONS:
-        unstated = set(occurring_faults(frontier)) - budgeted_faults(check.system)
-        yield from assumptions_about_faults(check.timing, unstated)
+    faults = fault_budgets(frontier.check.system)
+    if passed and frontier.check.time_mode is TimeMode.DURATIONS and not (faults.restarts or faults.wipes):
+        yield from assumptions_about_restarts(occurring_faults(frontier))
     reworded = [] if is_verbose else [FAIR_REPAIRS, EARLY_HEAL]
     omitted = [SEARCH_BOUNDED] if passed else [SEARCH_BOUNDED, REQUESTS_MERGED.code]
     yield from other_assumptions(

@@ -22,6 +22,7 @@ from everyway.language.finding import Finding
 from everyway.language.transition_system import fault_budgets
 from everyway.support.errors import ModelError
 
+from .dropping_outages import assumptions_about_outages
 from .early_timeouts import waiting_promises, with_early_timeouts, with_passes
 from .more_copies import Searches
 from .rules import MAX_PROBE_STATES, Conclusion, conclude
@@ -69,7 +70,10 @@ def search_and_conclude(
     )
     holding = [verdict.property for verdict in conclusion.verdicts if verdict.outcome is Outcome.HOLDS]
     faults = [kind for kind, budget in fault_budgets(check.system) if budget]
-    conclusion = conclusion._replace(findings=(*conclusion.findings, *excuse_assumptions(holding, faults)))
+    assumed = list(excuse_assumptions(holding, faults))
+    if probe is not None and check.search != "walks":
+        assumed += assumptions_about_outages(evolve(probe, properties=holding))
+    conclusion = conclusion._replace(findings=(*conclusion.findings, *assumed))
     decision.search.statistics.peak = peak()
     return check, decision, conclusion
 

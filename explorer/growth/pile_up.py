@@ -63,7 +63,7 @@ class PileUpWatch:
     ) -> None:
         """Inspect the run to a new state with many copies, if the search has grown enough since the last time."""
         self._inspected_states = min(self._inspected_states, states)  # a search may start over
-        first = FIRST_INSPECTION_ZONES if self._system.is_timed else FIRST_INSPECTION_STATES
+        first = FIRST_INSPECTION_ZONES if self._system.time_mode.is_timed else FIRST_INSPECTION_STATES
         if states < max(first, 2 * self._inspected_states):
             return
         self._inspected_states = states

@@ -21,7 +21,7 @@ MAX_INT16_CLASSES = 1 << 15
 class StateGraph:
     """The explored states and the steps between them, in compressed sparse row format.
 
-    Steps that change nothing are left out, so only a reduced graph has self-loops. A state that was not expanded has no
+    Steps that change nothing are left out, unless they only withhold a copy. A state that was not expanded has no
     steps here, but may have some in the system.
     """
 

@@ -36,16 +36,18 @@ class HandlerOutcome:
     """The change to the timers of a ``Server``."""
     ends_call: bool = False
     """Whether the step is the timeout of a call, which closes that call."""
+    has_alternatives: bool = False
+    """For a retransmission: whether its handler has returned further steps."""
 
     @property
     def is_triggered(self) -> bool:
         """Whether the step waits for time to pass: for a timer, or for an arbitrary delay."""
         return self.timers is not None and self.timers.trigger is not None
 
-    def without(self, withheld: Collection[Envelope], *, is_timed: bool = False) -> HandlerOutcome | None:
+    def without(self, withheld: Collection[Envelope], *, keeps_step: bool) -> HandlerOutcome | None:
         """Return this retransmission without some of its messages.
 
-        Returns None if a choice or a timeout then has no effect, unless time bounds apply: it then resets a timer.
+        Returns None if a choice or a timeout then has no effect, unless the caller ``keeps_step``.
         """
 
         def fresh(envelopes: tuple[Envelope, ...]) -> tuple[Envelope, ...]:
@@ -61,6 +63,6 @@ class HandlerOutcome:
         ]
         cuts = [cut for cut in cuts if (cut.unsent if cut.wrote else cut.sent)]
         action, interrupted = evolve(self.action, sent=sent, is_repeated=True), tuple(dict.fromkeys(cuts))
-        if not sent and not action.writes and action.kind in (Kind.CHOICE, Kind.TIMEOUT) and not is_timed:
+        if not sent and not action.writes and action.kind in (Kind.CHOICE, Kind.TIMEOUT) and not keeps_step:
             return None
         return evolve(self, action=action, interrupted=interrupted)

@@ -8,13 +8,14 @@ cause of bugs, and requests cannot pile up, because ``Calls`` merges the equal o
 
 from __future__ import annotations
 
-from everyway.language.action import Action
+from everyway.language.action import Action, Kind
 from everyway.language.finding import COPY_WITHHELD, copies_bounded
 from everyway.language.message import Call, Envelope
 from everyway.language.world import World
 
 from .behaviour import query
 from .definition import SystemDefinition, TimeBounds
+from .handler_outcome import HandlerOutcome
 
 
 def copy_limit(system: SystemDefinition, action: Action) -> int | None:
@@ -47,6 +48,15 @@ def withheld_messages(system: SystemDefinition, world: World, action: Action) ->
         # Copies that are sent at a bounded rate and leave within a bounded time cannot pile up.
         return [sent for sent in withheld if not _leaves_in_time(system, bounds, world, sent)]
     return withheld
+
+
+def keeps_withheld_step(system: SystemDefinition, outcome: HandlerOutcome) -> bool:
+    """Return whether a choice or a timeout remains a step although all its messages are withheld.
+
+    Under time bounds it resets a timer. And if its fairness class has other steps, fairness would force one of those.
+    """
+    shares_class = system.fairness.per == "process" and outcome.action.kind is Kind.CHOICE
+    return system.has_time_bounds or outcome.has_alternatives or shares_class
 
 
 def note_withheld(system: SystemDefinition) -> None:

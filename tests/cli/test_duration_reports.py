@@ -101,18 +101,14 @@ def test_a_pass_under_restarts_says_that_they_renew_deadlines(everyway, session)
     assert "a restart renews each deadline of its node" in text(result)
 
 
-HELD_MESSAGES = "messages wait for a partition or cut to heal; only --losses drops them"
-
-
 @pytest.mark.parametrize(
-    ("kind", "budget", "is_stated"), [("partitions", 1, True), ("cuts", 1, True), ("partitions", 0, False)]
+    ("kind", "length", "is_stated"),
+    [("partition", "41s", True), ("cut", "41s", True), ("partition", "5s", False)],
 )
-def test_a_pass_under_a_short_partition_says_that_it_loses_nothing(
-    everyway, session, kind, budget, is_stated
-):
-    result = everyway("check", session(), f"--{kind}", budget, "--lasting", f"{kind}=5s")
+def test_a_pass_says_if_it_needs_an_outage_to_lose_nothing(everyway, session, kind, length, is_stated):
+    result = everyway("check", session(), f"--{kind}s", 1, "--lasting", f"{kind}s={length}")
     assert result.exit_code == 0
-    assert (HELD_MESSAGES in text(result)) == is_stated
+    assert (f"a {kind} loses no message; one that does breaks" in text(result)) == is_stated
 
 
 @pytest.mark.parametrize("lengths", ["partitions=unknown,crashes=5s", "crashes=5s,partitions=unknown"])

@@ -26,7 +26,7 @@ def test_timing_does_not_take_the_end_of_the_boundary_for_a_border(everyway):
 def test_timing_says_what_it_has_so_far(everyway, monkeypatch):
     monkeypatch.setattr(timing, "FIRST_NOTE_SECONDS", 0)
     monkeypatch.setattr("everyway.explorer.control.time_limit.TICK_SECONDS", 0.001)
-    assert "so far violated with" in words(everyway(*LEASE))
+    assert "so far holds with" in words(everyway(*LEASE))
 
 
 def test_the_automatic_search_widens_the_bound_until_the_lease_expires(everyway):

@@ -6,13 +6,13 @@ from tempfile import TemporaryDirectory
 from unittest import mock
 
 import pytest
-from hypothesis import event
+from hypothesis import assume, event
 from hypothesis import strategies as st
 from testkit.generated_systems import Case, cases
 from testkit.questions import FEW, Question, properties_for, questions
 from testkit.random_cases import tried
 
-from everyway import Limits, Outcome
+from everyway import Faults, Limits, Outcome
 from everyway.explorer import Check, Exploration, explore
 from everyway.explorer.engines.large import disk, store
 from everyway.explorer.engines.tables import search as table_search
@@ -92,13 +92,24 @@ rooms = st.sampled_from([table_model.MAX_DENSE_ENTRIES, 20])
 )
 def test_a_search_is_the_same_in_every_respect(way, case, question, most_room, skips):
     reference = searched(case, question, FEW)
-    if reference.is_complete:
-        event("trapped" if any(verdict.trapped for verdict in reference.verdicts()) else "free")
-        with (
-            mock.patch.object(table_model, "MAX_DENSE_ENTRIES", most_room),
-            mock.patch.object(worker, "SKIPS", skips),
-        ):
-            assert_same(reference, tabled(case, question, FEW, **WAYS[way]))
+    assume(reference.is_complete)
+    event("trapped" if any(verdict.trapped for verdict in reference.verdicts()) else "free")
+    with (
+        mock.patch.object(table_model, "MAX_DENSE_ENTRIES", most_room),
+        mock.patch.object(worker, "SKIPS", skips),
+    ):
+        assert_same(reference, tabled(case, question, FEW, **WAYS[way]))
+
+
+OUTAGES = [{"partitions": 1}, {"cuts": 1}, {"partitions": 1, "cuts": 1}, {"cuts": 1, "duplicates": 1}]
+BLOCKED_LOSSES = [Faults(losses=f"{count}:blocked", **outage) for count in (1, "any") for outage in OUTAGES]
+
+
+@tried(6, 100, parts=4, case=cases(faults=st.sampled_from(BLOCKED_LOSSES)), question=questions)
+def test_the_same_blocked_messages_are_lost(case, question):
+    reference = searched(case, question, FEW)
+    assume(reference.is_complete)
+    assert_same(reference, tabled(case, question, FEW))
 
 
 @tried(

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from everyway.explorer.control.memory import MemoryBudget
-from everyway.language.action import is_fault, is_repair
+from everyway.language.action import is_fault, is_repair, is_withheld
 from everyway.language.purity.equality import refuse_difference
 
 from .arrays import NONE, GrowingArray, RowSet, slices
@@ -154,6 +154,8 @@ class TransitionTables:
         """All moves; number 0 means none."""
         self.actions: list[Any] = [None]
         """The action of each move."""
+        self.withheld_moves: list[int] = []
+        """The moves whose action ``is_withheld``."""
         self._runs = [0]
         self._only_continues = [False]
         self._evaluators: list[Callable[[int], int]] = [lambda value: 0]
@@ -272,6 +274,8 @@ class TransitionTables:
             return continue_with(moves[0].then)
         self.move_list += moves
         for move in moves:
+            if is_withheld(move.action):
+                self.withheld_moves.append(len(self.actions))
             self.actions.append(move.action)
             self._runs.append(count)
             self._only_continues.append(only_continues)

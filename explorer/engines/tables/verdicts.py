@@ -368,9 +368,12 @@ def _graph(search: ExploredStates, class_of: ClassOf) -> StateGraph:
     _claim(search, BYTES_PER_STEP * search.statistics.transitions + BYTES_PER_STATE * search.store.count)
     builder, classes = GraphBuilder(class_of), np.zeros(0, np.int32)
     is_expanded, blocks = search.order.is_expanded(), list(slices(search.store.count, MAX_READ_BLOCK))
-    for some, (_, before, after, moves) in zip(
-        blocks, search.edges_of(_among(is_expanded, blocks)), strict=True
-    ):
+    withheld = search.model.withheld_moves
+    edges = search.edges_of(_among(is_expanded, blocks), are_all=bool(withheld))
+    for some, (_, before, after, moves) in zip(blocks, edges, strict=True):
+        if withheld:
+            has_effect = (before != after) | np.isin(moves, withheld)
+            before, after, moves = before[has_effect], after[has_effect], moves[has_effect]
         # Shared tables also hold the moves of earlier checks, which may be far more than those of this one.
         actions = search.model.actions
         classes = np.pad(classes, (0, len(actions) - len(classes)), constant_values=_UNCLASSIFIED)

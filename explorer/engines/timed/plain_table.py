@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Sequence
 from functools import cache
 from typing import TypeVar
 
@@ -11,6 +11,7 @@ import numpy as np
 from everyway.explorer.liveness.reachability import Mask, Numbers
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.action import Action
+from everyway.language.node import Node
 from everyway.language.time.timing import AnyTimer
 from everyway.language.world import World
 from everyway.support.numbering import Numbering
@@ -51,6 +52,13 @@ class PlainTable:
     def worlds(self, locations: Numbers) -> Numbers:
         """Return numbers that are equal for the locations with equal worlds."""
         return numbers_of(self._worlds, (location.world for location in self._decoded(locations)))
+
+    def node_states(self, locations: Numbers, position: int) -> tuple[Numbers, Sequence[Node]]:
+        """Return the number of a node's state in each location, and the states that have these numbers."""
+        states = Numbering[Node]()
+        return numbers_of(
+            states, (one.world.states[position] for one in self._decoded(locations))
+        ), states.values
 
     def running(self, locations: Numbers) -> Numbers:
         """Return the set of running timers in each location."""

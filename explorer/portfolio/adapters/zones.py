@@ -38,8 +38,7 @@ class CoveringEngine(SearchEngine["ZoneSearch"]):
             obstacle_to_covering,
         )
 
-        assert check.timing is not None
-        if obstacle := obstacle_to_covering(check.system, check.timing):
+        if obstacle := obstacle_to_covering(check.system, check.time_bounds.timing):
             return obstacle
         if check.limits.max_depth is not None:
             return "covering does not keep track of depth"
@@ -50,9 +49,8 @@ class CoveringEngine(SearchEngine["ZoneSearch"]):
         from everyway.explorer.engines.timed.covering import CoveringSearch
         from everyway.explorer.engines.timed.runner import SearchRunner
 
-        assert check.timing is not None
         return SearchRunner(check, allowance).run(
-            partial(CoveringSearch, check.system, check.timing, check.properties)
+            partial(CoveringSearch, check.system, check.time_bounds.timing, check.properties)
         )
 
 

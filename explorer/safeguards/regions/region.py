@@ -10,14 +10,13 @@ import numpy as np
 
 from everyway.explorer.control import prices
 from everyway.explorer.control.memory import MemoryBudget
+from everyway.explorer.growth.doubling import measure_of
 from everyway.explorer.liveness.reachability import Mask, Numbers
 from everyway.invariants.machinery.property import Property
-from everyway.language.action import is_fault
+from everyway.language.action import is_fault, is_withheld
 from everyway.language.semantics.bound import Bound
 from everyway.language.transition_system import TransitionSystem, has_parts, with_bound
 from everyway.support.errors import ModelError
-
-from .doubling import measure_of
 
 
 class OutOfWorkError(Exception):
@@ -144,7 +143,7 @@ class ReferenceRegion(Region):
                 raise ModelError(f"steps({state}) raised {error!r}.") from error
             self.spend(prices.RUN_STATE + prices.RUN_STEP * len(steps))
             for action, after in steps:
-                if after != state and not is_fault(action):
+                if (after != state or is_withheld(action)) and not is_fault(action):
                     rows.append((source, self.add([after])[0], len(self.actions)))
                     self.actions.append(action)
         return np.array(rows, np.int64).reshape(-1, 3)

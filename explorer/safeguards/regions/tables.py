@@ -126,7 +126,8 @@ class TableRegion(Region):
     def steps(self, numbers: Numbers) -> Numbers:  # noqa: D102
         def expand(block: Numbers) -> Numbers:
             steps = self._expander.steps(self._rows.rows[block])
-            steps = steps.only(steps.changed & ~self._model.moves.items["is_fault"][steps.moves])
+            has_effect = steps.changed | np.isin(steps.moves, self._model.withheld_moves)
+            steps = steps.only(has_effect & ~self._model.moves.items["is_fault"][steps.moves])
             self.spend(prices.REGION_ROW * len(steps))
             self._rows.make_room(len(steps), self._memory)
             return np.column_stack([block[steps.at], self._rows.add(steps.rows)[0], steps.moves])

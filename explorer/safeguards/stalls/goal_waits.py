@@ -18,11 +18,11 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from everyway.explorer.growth.doubling import Doubling
 from everyway.explorer.liveness.decision import violating_lassos
 from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 from everyway.explorer.liveness.pending import Obligation
 from everyway.explorer.liveness.reachability import Mask, Numbers, Reachability, mask_of
-from everyway.explorer.safeguards.regions.doubling import Doubling
 from everyway.explorer.safeguards.regions.region import OutOfWorkError, Region
 from everyway.explorer.verdict import Waits
 from everyway.invariants.machinery.property import Property, PropertyKind

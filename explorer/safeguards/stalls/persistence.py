@@ -17,8 +17,8 @@ from everyway.explorer.control import prices
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.time_limit import TimeLimit
+from everyway.explorer.growth.doubling import measure_of
 from everyway.explorer.liveness.pending import Obligation
-from everyway.explorer.safeguards.regions.doubling import measure_of
 from everyway.explorer.verdict import Path, Verdict
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.boundary import bound_of, own_boundary

@@ -15,13 +15,13 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import Decision
 from everyway.explorer.engine import Explored
 from everyway.explorer.growth.parts import GrowingPart, Growth
-from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED, constraint_assumptions
+from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED, constraint_assumptions, notices
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.verdict import Outcome, Path, UndecidedBy, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.faults import FAULTS
-from everyway.language.finding import COPY_WITHHELD
+from everyway.language.finding import BOUND_TOO_NARROW, COPY_WITHHELD, Finding
 from everyway.language.semantics.time_mode import TimeMode
 
 from .coverage import Coverage, measure_coverage
@@ -152,6 +152,12 @@ class CheckResult:
         )
 
     @property
+    def lacks_room(self) -> dict[str, Finding]:
+        """The notice on each timed pass that a wider bound has not confirmed, by the name of its promise."""
+        findings = self.coverage.code_findings if self.coverage else ()
+        return {finding.subject: finding for finding in findings if finding.code == BOUND_TOO_NARROW}
+
+    @property
     def is_pruned(self) -> bool:
         """Whether some run may have left the boundary."""
         codes = (SEARCH_PRUNED, SEARCH_BOUNDED)
@@ -194,6 +200,7 @@ class CheckResult:
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         findings = audited.findings if audited.is_finished else ()
         findings += constraint_assumptions(check.system, decision.verdicts)
+        findings += notices(sorted(decision.applied_rules, key=str))
         result = cls(
             states=search.statistics.states,
             is_complete=search.is_complete,

@@ -16,6 +16,7 @@ from everyway.automatic.frontier.knowledge.extent import Extent
 from everyway.automatic.frontier.knowledge.implications import is_held, stated_bound, stated_level
 from everyway.automatic.frontier.space.axes import is_single
 from everyway.explorer.check import Check
+from everyway.explorer.conclusion.dropping_outages import assumptions_about_outages
 from everyway.explorer.conclusion.rules import MAX_PROBE_STATES
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
@@ -34,11 +35,12 @@ from everyway.explorer.mistakes.vacuity import (
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.safeguards.audit import engine_fault
 from everyway.explorer.verdict import Outcome
+from everyway.invariants.machinery.deadlines import stopwatch_of
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Faults, System
 from everyway.language.fairness import Strength
 from everyway.language.faults import FAULTS
-from everyway.language.finding import Basis, Finding
+from everyway.language.finding import BOUND_TOO_NARROW, Basis, Finding
 from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated
@@ -60,6 +62,8 @@ MAX_PROBE_SECONDS = 3.0
 """The time limit of the search for promises that saw nothing."""
 VACUITY_SAMPLE_WORK = 3_000
 """The size of each sample that looks for promises which a fault satisfies, in steps of the reference semantics."""
+_RESTATED = (BOUND_TOO_NARROW, SATISFIED_BY_FAULT, SEARCH_BOUNDED)
+"""The findings of single checks that depend on which passes the report relies on."""
 
 
 def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
@@ -84,10 +88,12 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         *([engine_fault(evidence.difference)] if evidence.difference else []),
         *_untried(evidence),
         *_unused(evidence, impossible, required),
-        *(finding for finding in of_checks if finding.code not in (SATISFIED_BY_FAULT, SEARCH_BOUNDED)),
+        *(finding for finding in of_checks if finding.code not in _RESTATED),
+        *_lacking_room(evidence),
         *([bound_assumption(check.bound)] if _rests_on_bound(climb, of_checks) else []),
         *(() if has_found_bug(evidence) else _smaller_bound(evidence, impossible)),
         *_satisfied_by_faults(climb),
+        *_outage_assumptions(climb),
         *(() if required else _restrictions(evidence)),
         *(() if required else _fair_repairs(evidence)),
         *(() if required or has_found_bug(evidence) else _narrowings(evidence, extent)),
@@ -185,6 +191,37 @@ def _smaller_bound(evidence: Evidence, impossible: Collection[str]) -> Iterator[
             "The smaller bound may leave no room for a bug; allow more with --max-work"
         )
         yield Finding("bound-lowered", text, rests_on=Basis.SAMPLE)
+
+
+def _lacking_room(evidence: Evidence) -> Iterator[Finding]:
+    """Yield the notice on each pass whose bound was too narrow, unless a pass without one covers it."""
+    for (name, config), notice in evidence.lacks_room.items():
+        if notice is not None and config in evidence.held[name]:
+            confirmed = (held for held in evidence.held[name] if not evidence.lacks_room.get((name, held)))
+            if not any(evidence.covers(name, held, config) for held in confirmed):
+                yield notice
+
+
+def _outage_assumptions(climb: Climb) -> Iterator[Finding]:
+    """Try the promises that survive a partition or a cut on a network that drops what these block."""
+    evidence, space = climb.evidence, climb.evidence.space
+    if climb.ended_by in (None, Ending.INTERRUPT) or climb.limits.stuck_call:
+        return
+    outages = [
+        space.alone(axis, max(axis.usual, 1)) for axis in evidence.axes if axis.name in ("partitions", "cuts")
+    ]
+    for config in dict.fromkeys([space.default, *outages]):
+        held = [prop for name, prop in evidence.properties.items() if is_held(evidence, name, config)]
+        if not evidence.time_mode.is_timed:  # there, the table shows the same failure under losses
+            held = [
+                one
+                for one in held
+                if not any(space.level("losses", c) for c in evidence.violations[one.name])
+            ]
+        if held:
+            limits = Limits(max_seconds=MAX_PROBE_SECONDS)
+            check = evolve(evidence.check_at(config), properties=held, limits=limits)
+            yield from assumptions_about_outages(check.with_added_bound(_stated_bound(climb)))
 
 
 def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | None) -> Check | None:
@@ -348,7 +385,9 @@ def _satisfied_by_faults(climb: Climb) -> Iterator[Finding]:
     The checks test predicates only under the first faults that they meet, so each repairable fault gets a sample here.
     """
     evidence = climb.evidence
-    pending = [prop for prop in evidence.check.properties if prop.kind is PropertyKind.TEMPORAL]
+    pending = [
+        prop for prop in evidence.check.properties if prop.kind is PropertyKind.TEMPORAL or stopwatch_of(prop)
+    ]
     if (
         not pending
         or climb.ended_by in (None, Ending.INTERRUPT)

@@ -21,9 +21,11 @@ from everyway import (
     always_eventually,
     check,
     choice,
+    climb,
     durable,
     eventually,
     eventually_always,
+    every_step,
     leads_to,
     never,
     on,
@@ -34,6 +36,7 @@ from everyway import (
     timeout,
     until,
 )
+from everyway.explorer.engines.timed import runner
 from everyway.testing import assert_holds
 
 HOLDS, VIOLATED, UNKNOWN = Outcome.HOLDS, Outcome.VIOLATED, Outcome.UNKNOWN
@@ -331,3 +334,84 @@ def test_an_invalid_deadline_is_refused(within, need):
     with pytest.raises(ModelError) as refusal:
         eventually(has_heard, within=within, name="soon")
     assert str(refusal.value) == f"'soon': within= needs {need}"
+
+
+@frozen
+class Counter(Node):
+    period: str
+    count: int = durable(0)
+
+    @timeout(after=lambda node: node.period, awaiting="id")
+    def count_up(self):
+        if self.count < 3:
+            return self.become(count=self.count + 1)
+
+
+def reaches(count, node="A", within="5s"):
+    return eventually(lambda world: world[node].count == count, within=within)
+
+
+def test_renamed_deadlines_that_would_share_a_stopwatch_are_refused():
+    promises = [evolve(reaches(1, node), name=f"{node} finishes") for node in "AB"]
+    with pytest.raises(ModelError, match="Give each its name= where it gets its within="):
+        check(model_of(A=Counter("1s"), B=Counter("10s")), promises)
+
+
+def test_a_reused_system_judges_the_goal_of_the_new_deadline():
+    def deadline(count):
+        return eventually(lambda world: world["A"].count == count, within="5s", name="in time")
+
+    system = check(model_of(A=Counter("1s")), deadline(1)).system
+    assert check(system, deadline(9)).outcome is VIOLATED
+
+
+@pytest.mark.parametrize("audited", [0, 200], ids=["compiled", "python"])
+def test_no_promise_about_steps_sees_a_deadline_expire(audited, monkeypatch):
+    monkeypatch.setattr(runner, "AUDITED_ZONES", audited)
+    counts_up = every_step(lambda before, _, after: after["A"].count > before["A"].count, name="counts up")
+    report = check(model_of(A=Counter("1s")), [counts_up, reaches(9)], deadlock=False)
+    assert [verdict.outcome for verdict in report.verdicts] == [HOLDS, VIOLATED]
+
+
+@pytest.mark.parametrize("search", [check, climb])
+def test_a_deadline_keeps_the_notice_that_a_crash_satisfies_it(search):
+    done_or_down = eventually(lambda world: world["A"].count == 1 or not world.is_up("A"), within="5s")
+    options = {"max_work": 1, "workers": 1} if search is climb else {"crashes": 1, "restarts": 1}
+    result = search(model_of(A=Counter("1s")), done_or_down, **options)
+    assert "satisfied-by-fault" in [finding.code for finding in result.findings]
+
+
+def test_the_two_meanings_of_within_point_to_each_other():
+    with pytest.raises(UsageError, match=r"A deadline is part of the promise: eventually\(goal, within="):
+        assert_holds(model_of(A=Counter("1s")), within="3s")
+    with pytest.raises(
+        UsageError, match="To limit the time of a search instead, use --within or max_seconds"
+    ):
+        check(model_of(A=Counter("1s")), reaches(1), timeouts="early")
+
+
+def test_a_deadline_with_too_many_digits_is_named():
+    with pytest.raises((ModelError, UsageError), match="too many digits: deadline of"):
+        check(model_of(A=Counter("2s")), reaches(1, within=f"{3 * 2**0.5}s"))
+
+
+@frozen
+class Spinner(Node):
+    first: int
+    unit: str
+    count: int = durable(0)
+
+    @timeout(after=lambda node: f"{node.first * 1.5**node.count}{node.unit}", awaiting="id")
+    def spin(self):
+        if self.count < 5:
+            return self.become(count=self.count + 1)
+
+
+@pytest.mark.parametrize(
+    ("first", "unit", "total", "limit"),
+    [(100, "us", "0.00131875", "1400us"), (1, "ms", "0.0131875", "14ms"), (10, "ms", "0.131875", "132ms")],
+)
+def test_a_backoff_is_widened_by_little_and_its_worst_case_is_then_an_upper_bound(first, unit, total, limit):
+    [verdict] = check(model_of(A=Spinner(first, unit)), reaches(5, within=limit)).verdicts
+    assert (verdict.outcome, verdict.worst_case.is_exact) == (HOLDS, False)
+    assert 1 < verdict.worst_case.seconds / Fraction(total) < Fraction("1.001")

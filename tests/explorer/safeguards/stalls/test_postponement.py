@@ -28,7 +28,7 @@ BOUND = "worker.n=2"
 
 @pytest.fixture(autouse=True)
 def short_runs(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.safeguards.regions.doubling.MIN_LAST_RISE", 0)
+    monkeypatch.setattr("everyway.explorer.growth.doubling.MIN_LAST_RISE", 0)
     for name in ("GROWTH_RUN_STEPS", "STEPS_FOR_TIMEOUT", "STEPS_FOR_TRAFFIC"):
         monkeypatch.setattr(f"everyway.language.semantics.timeouts.numbered_cycles.{name}", 100)
 

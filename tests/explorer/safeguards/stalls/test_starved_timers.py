@@ -39,7 +39,7 @@ REASON = "timeout ring of alarm does not fire in some runs"
 @pytest.fixture(autouse=True)
 def narrow_regions(monkeypatch):
     """Four doublings of these small bounds are enough."""
-    monkeypatch.setattr("everyway.explorer.safeguards.regions.doubling.MIN_LAST_RISE", 0)
+    monkeypatch.setattr("everyway.explorer.growth.doubling.MIN_LAST_RISE", 0)
 
 
 @pytest.fixture(autouse=True)

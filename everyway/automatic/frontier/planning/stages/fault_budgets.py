@@ -12,7 +12,6 @@ from everyway.automatic.frontier.planning.requests import Batches, Request
 from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState, explicit
 from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language.time.timing import Bounds
 
 from .sizes import complete_samples
 
@@ -39,8 +38,7 @@ def find_border_of_losses(state: PlanState) -> Batches:
 
 def rises_for_longest_timer(evidence: Evidence) -> int:
     """Return the level of the bound that leaves a counter room for the longest timer, given time bounds."""
-    assert evidence.check.timing is not None
-    return FIRST_RISES + min(Bounds(evidence.check.system, evidence.check.timing).most_rounds, MAX_BORDER)
+    return FIRST_RISES + min(evidence.check.time_bounds.most_rounds, MAX_BORDER)
 
 
 def _next_count(state: PlanState, axis: Axis, name: str, rises: int) -> int:

@@ -1,0 +1,40 @@
+"""The law of bounds under durations: a pass within a small bound, without a notice, is no violation in a wide one."""
+
+import pytest
+from testkit.random_bounded_designs import random_bounded_case
+from testkit.random_cases import CAMPAIGN
+
+from everyway import Outcome
+
+WIDE = 26
+BROKEN_ONLY_BEYOND = [5, 41, 48, 79, 110, 136, 171, 181, 191, 196, 211, 251, 291, 351, 420, 421, 436]
+"""Seeds on which a simpler rule passes falsely."""
+SEEDS_PER_TEST, SLOW_SEEDS, ALL_SEEDS = 20, 120, 680
+
+
+def passes_silently(case):
+    report = case.check_within(case.limit, is_own=case.has_own_boundary)
+    has_notice = any("bound" in notice.code for notice in report.notices)
+    return report.verdicts[0].outcome is Outcome.HOLDS and not has_notice
+
+
+@pytest.mark.parametrize("seed", BROKEN_ONLY_BEYOND)
+def test_a_design_that_breaks_only_beyond_its_bound_is_undecided(seed):
+    case = random_bounded_case(seed)
+    assert case.check_within(case.limit, is_own=case.has_own_boundary).verdicts[0].outcome is Outcome.UNKNOWN
+
+
+@pytest.mark.parametrize(
+    "first",
+    [
+        pytest.param(first, marks=pytest.mark.slow if first < SLOW_SEEDS else CAMPAIGN)
+        for first in range(0, ALL_SEEDS, SEEDS_PER_TEST)
+    ],
+)
+def test_a_silent_pass_is_no_violation_within_a_wide_bound(first):
+    cases = {seed: random_bounded_case(seed) for seed in range(first, first + SEEDS_PER_TEST)}
+    passing = {seed: case for seed, case in cases.items() if passes_silently(case)}
+    assert len(passing) >= 3, "the rule withholds nearly every pass"
+    assert [
+        seed for seed, case in passing.items() if case.check_within(WIDE).outcome is Outcome.VIOLATED
+    ] == []
