@@ -21,6 +21,7 @@ def timing_as_json(found: Region, sides: list[Sides], name: str, subject: str, b
         "unknown_times": [
             *(["dmin", "dmax"] if found.parameters.has_delay else []),
             *found.parameters.waits,
+            *found.parameters.lengths,
         ],
         "given": str(found.parameters.given),
         "assumptions": list(found.assumptions),

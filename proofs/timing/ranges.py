@@ -1,0 +1,86 @@
+"""Ordinary timed checks that cover a whole range of an unknown time. They are compiled, and confirm their bound."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+
+from attrs import define, evolve, field
+
+from everyway.explorer import Limits, Outcome
+from everyway.explorer.check import Check
+from everyway.explorer.engine import Allowance
+from everyway.explorer.engines.timed.series import decide_timed
+from everyway.invariants.machinery.property import Property
+from everyway.language.finding import Finding
+from everyway.language.semantics.time_mode import TimeMode
+from everyway.language.system import System
+from everyway.language.time.timing import Bounds, Rule, Timing, with_timing
+from everyway.support.duration import Interval
+
+from .line import ENDLESS, Piece
+from .parameters import Parameters
+
+MAX_WORK = 5
+OPEN_END = Fraction(1, 1000)
+"""Time bounds are closed. So a range stops this fraction of the unit before an end that it does not include."""
+
+
+@define
+class RangeChecks:
+    """The checks of one promise. A timer with a range may take any time in it, so a pass covers each constant one."""
+
+    system: System
+    prop: Property
+    parameters: Parameters
+    limits: Limits
+    findings: set[Finding] = field(factory=set)
+    """The assumptions and notices of the passes."""
+    zones: int = 0
+
+    def holds_under(self, timing: Timing) -> bool:
+        """Return whether a check passes. Each fault whose length is unknown ends, even if the timing gives it none."""
+        with_repairs = with_timing(
+            self.system, self.parameters.timing([Fraction(1)] * len(self.parameters.names))
+        )
+        check = Check(with_repairs, (self.prop,), timing=timing, limits=self.limits, stop_when_decided=True)
+        search = decide_timed(check, Allowance(MAX_WORK), simulates=False)
+        self.zones += search.statistics.states
+        if (
+            search.statistics.waiting_timers
+            or search.difference
+            or search.verdicts()[0].outcome is not Outcome.HOLDS
+        ):
+            return False
+        self.findings |= search.system.applied_rules
+        return True
+
+    def timing_of(self, piece: Piece) -> Timing:
+        """Return the timing in which the only unknown may be anywhere in an interval."""
+        (low, high), parameters = piece, self.parameters
+        assert parameters.unit is not None
+        least = parameters.unit * (Fraction(low.value) + (OPEN_END if low.is_above else 0))
+        most = None
+        if high != ENDLESS:
+            most = parameters.unit * (Fraction(high.value) - (0 if high.is_above else OPEN_END))
+        given = parameters.given
+        if parameters.lengths:
+            return evolve(
+                given, lasting=(*given.lasting, Rule("length", parameters.lengths[0], Interval(high=most)))
+            )
+        return evolve(
+            given, timeouts=(Rule("timeout", parameters.waits[0], Interval(least, most)), *given.timeouts)
+        )
+
+    def declared_value(self) -> Fraction | None:
+        """Return the time that a model with durations states for the only unknown, in units; None if there is none."""
+        system, parameters = self.system, self.parameters
+        if not parameters.is_line or system.time_mode is not TimeMode.DURATIONS:
+            return None
+        assert parameters.unit is not None
+        rules = [(system.declared_timing or Timing()).length_of(fault) for fault in parameters.lengths]
+        solved, given = Bounds(system, parameters.timing([Fraction(1)] * 2)), Bounds(system, parameters.given)
+        for node, handlers in given.handlers.items():
+            own = [name for name in handlers if solved.timer_rule(node, name) != given.timer_rule(node, name)]
+            rules += [given.timer_rule(node, name) for name in own]
+        declared = max((rule.takes.low or rule.takes.high or 0 for rule in rules if rule), default=0)
+        return declared / parameters.unit or None
