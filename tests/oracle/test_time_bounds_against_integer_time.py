@@ -7,7 +7,7 @@ from hypothesis import reject
 from hypothesis import strategies as st
 from testkit.integer_time import TooManyStatesError
 from testkit.random_cases import tried
-from testkit.random_timed_cases import random_case, random_liveness_case
+from testkit.random_timed_cases import random_case, random_delayed_liveness_case, random_liveness_case
 from testkit.timed_cases import TimedCase
 from testkit.timed_comparison import differences
 
@@ -30,3 +30,8 @@ def test_worlds_safety_and_goals_agree_with_integer_time(seed: int) -> None:
 @tried(4, 200, parts=10, seed=SEEDS)
 def test_liveness_under_durations_agrees_with_integer_time(seed: int) -> None:
     assert_agreement(random_liveness_case(seed))
+
+
+@tried(4, 300, parts=15, seed=SEEDS)
+def test_liveness_under_delays_agrees_with_integer_time(seed: int) -> None:
+    assert_agreement(random_delayed_liveness_case(seed))

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from everyway import Envelope, Faults, System, World
 from everyway.language.action import Action, Kind
 from everyway.language.message import Call
-from testkit.timed_cases import Bounds, HandlerSpec, PromiseSpec, TimedCase, compile_function
+from testkit.timed_cases import INSTANT, Bounds, HandlerSpec, PromiseSpec, TimedCase, compile_function
 
 MAX_STATES = 2_000
 MAX_MESSAGES = 8
@@ -468,8 +468,13 @@ class IntegerTime:
         return has_tick and all(map(self.may_never_fire, unbounded))
 
     def is_endless_traffic(self, loop: set[int]) -> bool:
-        """Whether a loop in which a message can always arrive would also exist if messages took a little time."""
-        return all(map(self.may_never_fire, self.starved(loop)))
+        """Whether a loop in which a message can always arrive would also exist if messages took a little time.
+
+        If they may take time, that loop has a tick, and needs no such rule.
+        """
+        return INSTANT in (self.case.delay, *self.case.delays.values()) and all(
+            map(self.may_never_fire, self.starved(loop))
+        )
 
     def may_never_fire(self, timer: TimerId) -> bool:
         return timer.handler in self.case.exempt and self.is_unbounded(timer)

@@ -53,6 +53,12 @@ def random_liveness_case(seed: int) -> TimedCase:
     return _small_case(seed, is_for_liveness=True)
 
 
+def random_delayed_liveness_case(seed: int) -> TimedCase:
+    """Return a ``random_liveness_case`` whose messages take time."""
+    delay = random.Random(seed).choice([(0, 1), (1, 1), (1, 2), (0, 2), (2, 3), (1, None), (0, None)])
+    return evolve(random_liveness_case(seed), delay=Bounds(*delay))
+
+
 def random_extended_case(seed: int) -> TimedCase:
     """Return a case with durations that change, faults with a length, promises with a deadline, or several of these.
 

@@ -30,6 +30,8 @@ Mask: TypeAlias = Array
 
 def load_library(folder: Path) -> ctypes.CDLL:
     """Return the compiled kernel. Raises ``ImportError`` if there is none for this machine and this source."""
+    if ctypes.sizeof(ctypes.c_void_p) != 8:  # the kernels' structs hold addresses and integers alike
+        raise InstallationError("everyway needs a 64-bit Python.")
     source = folder / "kernel.c"  # a wheel may not include it
     problem = "has not been compiled"
     for suffix in EXTENSION_SUFFIXES:
@@ -58,7 +60,7 @@ library = load_library(Path(__file__).parent)
 library.everyway_add.restype = ctypes.c_int64
 _view: Callable[..., ctypes.Array[ctypes.c_char]] = (ctypes.c_char * 0).from_buffer
 NULL = 0
-_WORD = ctypes.c_void_p if ctypes.sizeof(ctypes.c_void_p) == 8 else ctypes.c_int64
+_WORD = ctypes.c_void_p
 """The type of every argument. ctypes converts an integer to a pointer faster than to any type of integer."""
 
 

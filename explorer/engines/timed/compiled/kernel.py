@@ -15,6 +15,7 @@ from everyway.explorer.engines.tables.kernel import Array, Numbers, address_of, 
 from ..stores import Merging
 
 library = load_library(Path(__file__).parent)
+library.everyway_start.restype = library.everyway_expand.restype = ctypes.c_int64
 NONE, UNLIMITED = -1, 2**31 - 1
 _STATE_FIELDS = ("location", "parent", "edge", "depth", "previous", "before_block")
 _VECTORS: dict[str, np.dtype[np.generic]] = {

@@ -1,0 +1,69 @@
+"""Random walks under time bounds: they find real violations, without needless faults, and never give a pass."""
+
+from unittest import mock
+
+import pytest
+from testkit.random_cases import CAMPAIGN
+from testkit.random_timed_cases import random_case, random_extended_case
+from testkit.timed_designs import Failover
+
+from everyway import Outcome, check
+from everyway.api.traces import confirm_run
+from everyway.explorer import Check
+from everyway.explorer.engine import Allowance
+from everyway.explorer.engines.timed import reachable, runner
+from everyway.explorer.engines.timed.location import LocationGraph
+from everyway.explorer.engines.timed.plain_table import PlainTable
+from everyway.explorer.engines.timed.series import decide_timed
+from everyway.explorer.engines.timed.walks import Walks
+
+
+def walked(prepared, work):
+    walks = Walks(PlainTable(LocationGraph.of(prepared.system, prepared.timing)), prepared.properties)
+    walks.advance(work)
+    return [walks.verdict(prop) for prop in list(walks.found)]
+
+
+@pytest.mark.parametrize(
+    "seeds", [range(6), pytest.param(range(6, 150), marks=CAMPAIGN)], ids=["first", "more"]
+)
+def test_the_search_over_zones_confirms_each_violation(seeds):
+    compared = 0
+    for seed in seeds:
+        case = (random_case, random_extended_case)[seed % 2](seed)
+        prepared = Check.of(case.model, **case.options)
+        exact = {
+            one.property: one.outcome
+            for one in decide_timed(prepared, Allowance(1), simulates=False).verdicts()
+        }
+        for verdict in walked(prepared, 0.03):
+            confirm_run(prepared, verdict)
+            assert exact[verdict.property] is not Outcome.HOLDS, seed
+            compared += 1
+    assert compared >= len(seeds) / 3
+
+
+def test_a_run_has_only_the_fault_that_it_needs():
+    faults = {"losses": 2, "duplicates": 1, "crashes": 1, "restarts": 1, "partitions": 1}
+    [verdict] = walked(Check.of(Failover(), ["two primaries"], deadlock=False, **faults), 1)
+    assert sum(visit.action.is_fault for visit in verdict.path[1:]) == 1
+
+
+def test_walks_alone_give_no_pass():
+    prepared = Check.of(Failover(), ["two primaries"], deadlock=False, crashes=1)
+    [verdict] = decide_timed(prepared, Allowance(0.05, only_walks=True), simulates=False).verdicts()
+    assert verdict.outcome is Outcome.UNKNOWN
+
+
+def test_a_long_search_ends_with_the_violation_of_a_walk():
+    with mock.patch.multiple(runner, WORK_BEFORE_WALKS=-1, WALK_SHARE=1000):
+        [verdict] = check(Failover(), ["two primaries"], deadlock=False, partitions=1).verdicts
+    assert (verdict.outcome, verdict.is_shortest) == (Outcome.VIOLATED, False)
+
+
+def test_an_unfinished_check_counts_the_zones_of_all_its_searches():
+    prepared = Check.of(Failover(), ["two primaries"], deadlock=False, losses=1, crashes=1, restarts=1)
+    with mock.patch.multiple(reachable, MIN_ZONES=10, ZONES_PER_WORLD=0):
+        short, long = (decide_timed(prepared, Allowance(work), simulates=False) for work in (0.03, 0.08))
+    assert not long.is_complete
+    assert long.statistics.states > short.statistics.states > 11
