@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 
 CONTINUATION_HEADING = "What happens next, for example:"
+BAR_KEY = "Key: a bar is one period of a timer. Blue is the timer named above; amber ones race against it."
 
 
 def step_notes(trace: Trace) -> dict[int, str]:
@@ -81,10 +82,13 @@ def frame_of(trace: Trace) -> Frame:
         promise = _named_promise(trace)
     elif trace.is_violation:
         promise = trace.expectation
-    if trace.race and not ending:
-        ending, notes = trace.race, tuple(note for note in notes if note != trace.race)
+    notes = (*trace.advice, *notes)
+    if trace.remedies and not ending:
+        ending, notes = notes[0], notes[1:]
     noted = _refusal_notes(trace)
     notes = (*(str(waiting) for waiting in trace.waiting if waiting.sent_by not in noted), *notes)
+    if trace.bars:
+        notes += (BAR_KEY if len({bar.tone for bar in trace.bars}) > 1 else BAR_KEY.partition(";")[0] + ".",)
     if trace.lasting:
         notes += (f"In this run, {trace.lasting}.",)
     if trace.variant:

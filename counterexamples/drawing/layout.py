@@ -41,7 +41,7 @@ from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
 from .annotations import step_notes
-from .time_rules import TimeRule, time_rules
+from .time_rules import RULE_HEIGHT, TimeRule, time_rules
 
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""
@@ -219,8 +219,7 @@ class Layout:
 
     def _rule_height(self, row: int) -> float:
         """Return the height of the rule with which a row ends; 0 if it has none."""
-        rule = self.rules.get(bisect_right(self.rows, row))
-        return rule.height if rule else 0
+        return RULE_HEIGHT if bisect_right(self.rows, row) in self.rules else 0
 
     def stopped_after(self, number: int) -> list[Stopped]:
         """Return the messages that never arrive and are drawn below a step."""

@@ -38,7 +38,7 @@ from .layout import (
     writes_heading,
 )
 from .theme import THEMES, ThemeName
-from .time_rules import BAR_WIDTHS, LABEL_HEIGHT
+from .time_rules import BAR_GAP, BAR_WIDTHS, LABEL_HEIGHT, RULE_HEIGHT, label_lines
 
 _HANGING_INDENT = 12.0
 """The indentation of the further lines of a change."""
@@ -294,26 +294,26 @@ class _Painter:
         self.canvas.arrowhead(right, top + 16, -1, theme.wall)
 
     def _time_rules(self) -> None:
-        """Paint a rule wherever time advances, with the new time and the labels of the bars that begin above it."""
+        """Paint a rule wherever time advances, with the new time."""
         layout, theme = self.layout, self.theme
         for number, rule in layout.rules.items():
-            y = layout.bottom(number - 1) - rule.height / 2
+            y = layout.bottom(number - 1) - RULE_HEIGHT / 2
             start = PAD + text_width(rule.time, STORY_SIZE, bold=True) + 8
             self.canvas.line(start, y, layout.width - PAD, y, theme.soft, 3 if rule.is_long else 0.7)
             self.canvas.text(PAD, y + 4.3, rule.time, STORY_SIZE, theme.ink, "start", bold=True)
-            for line, bar in enumerate(rule.bars):
-                x, shade = layout.columns.get(bar.node, layout.lanes[0]), theme.tones[bar.tone]
-                x = min(x, layout.width - PAD - text_width(bar.label, STORY_SIZE, bold=True) / 2)
-                baseline = y + 4.3 + LABEL_HEIGHT * (line - (len(rule.bars) - 1) / 2)
-                self.overlay.text(x, baseline, bar.label, STORY_SIZE, shade.ink, bold=True, plate=shade.fill)
 
     def _bars(self) -> None:
-        layout = self.layout
-        for bar in self.trace.bars:
-            top = layout.y(bar.first) if bar.first else layout.top + 4
-            bottom = min(layout.y(bar.last), layout.end - LABEL_HEIGHT / 2)
-            x, colour = layout.columns.get(bar.node, layout.lanes[0]), self.theme.tones[bar.tone].edge
-            self.canvas.line(x, top + 2, x, bottom - 2, colour, BAR_WIDTHS[bar.tone], ' opacity=".35"')
+        layout, bars = self.layout, self.trace.bars
+        for bar, line in zip(bars, label_lines(bars), strict=True):
+            top = layout.y(bar.first) + BAR_GAP if bar.first else layout.top + 4
+            bottom = min(layout.y(bar.last) - BAR_GAP, layout.end)
+            x, shade = layout.columns.get(bar.node, layout.lanes[0]), self.theme.tones[bar.tone]
+            if bottom > top:  # otherwise it is folded
+                self.canvas.line(x, top, x, bottom, shade.edge, BAR_WIDTHS[bar.tone], ' opacity=".35"')
+                baseline = top + LABEL_HEIGHT * (line + 0.8)
+                side = 1 if x == max(layout.columns.values()) else -1  # away from the arrows
+                x += side * (text_width(bar.label, STORY_SIZE, bold=True) / 2 - BAR_GAP)
+                self.overlay.text(x, baseline, bar.label, STORY_SIZE, shade.ink, bold=True, plate=shade.fill)
 
     def _lifelines(self) -> None:
         layout, theme = self.layout, self.theme
@@ -367,13 +367,13 @@ class _Painter:
         return _Pen(self.theme.arrow, self.theme.ink, is_dashed=is_copy)
 
     def _route(self, route: Route) -> None:
+        if route.fate == MERGED:  # it is among the messages that never arrive
+            return
         layout, message = self.layout, route.message
         x, y = layout.track_x(route), layout.y(route.end)
         stop, heading = self._stop(route)
         is_late = message in self.delayed or route.fate == Fate.TOO_LATE.value
         pen = self._pen(is_late=is_late, is_lost=route.is_lost, is_copy=message.copy_of is not None)
-        if route.fate == MERGED:
-            pen = _Pen(self.theme.soft, self.theme.soft, width=1.2)
         words = f"{message.label} from {message.sender} to {message.to}, {route.fate} in step {route.end}"
         self.canvas.add(f"<g><title>{escaped(words)}</title>")
         beyond = x + heading * 16
@@ -418,7 +418,7 @@ class _Painter:
             return to + half_width, -1
         side = 1 if to > x else -1
         is_lost_on_the_way = route.is_lost and self.trace.steps[route.end - 1].node is None
-        if route.fate == MERGED or (is_lost_on_the_way and not self._is_down(route)):
+        if is_lost_on_the_way and not self._is_down(route):
             return to - side * (half_width + 10 + text_width(route.label, LABEL_SIZE) / 2), side
         return to - side * half_width, side
 

@@ -8,26 +8,19 @@ from typing import NamedTuple
 from everyway.counterexamples.trace import Bar, Trace
 from everyway.support.duration import format_time
 
-BAR_WIDTHS = {"stop": 12, "wait": 22, "near": 16}
-"""By tone, in pixels. They differ because bars may share a lifeline."""
-LABEL_HEIGHT = 16
+BAR_WIDTHS = {"wait": 22, "near": 14}
+"""The width in pixels of a bar of each colour. The widths differ so that overlapping bars stay visible."""
+LABEL_HEIGHT, RULE_HEIGHT, BAR_GAP = 16, 24, 8
 LONG_GAP_FACTOR = 10
 """A gap is long if it is at least so many times the shortest gap of its run."""
 
 
 class TimeRule(NamedTuple):
-    """A rule above a step, or below the last one."""
+    """A rule above a step."""
 
     time: str
     """E.g. "4 s", or "25 h (24 h later)" after a long gap."""
     is_long: bool
-    bars: list[Bar]
-    """The bars whose labels stand on this rule, because it is the first that they cross."""
-
-    @property
-    def height(self) -> int:
-        """The pixels that it needs, with a line for each label."""
-        return 8 + LABEL_HEIGHT * max(1, len(self.bars))
 
 
 def time_rules(trace: Trace, times: Sequence[str], hidden: Container[int] = ()) -> dict[int, TimeRule]:
@@ -39,10 +32,11 @@ def time_rules(trace: Trace, times: Sequence[str], hidden: Container[int] = ()) 
     for number, gap in gaps.items():
         is_long = gap >= LONG_GAP_FACTOR * shortest > 0
         later = f" ({format_time(gap)} later)" if is_long else ""
-        rules[number] = TimeRule(times[number - 1] + later, is_long, [])
-    for bar in trace.bars:
-        if bar.due:
-            rules[bar.last] = TimeRule(bar.due, False, [])
-        if crossed := [number for number in rules if bar.first < number <= bar.last]:
-            rules[crossed[0]].bars.append(bar)
+        rules[number] = TimeRule(times[number - 1] + later, is_long)
     return rules
+
+
+def label_lines(bars: Sequence[Bar]) -> list[int]:
+    """Return the line of each bar's label below the step that starts it. Bars that start together get one each."""
+    starts = [(bar.node, bar.first) for bar in bars]
+    return [starts[:position].count(start) for position, start in enumerate(starts)]

@@ -149,6 +149,8 @@ function drawDetail(visited, steps) {
   const parts = [el('h2', {}, step ? storyOf(step) : 'The start'), statusOf(here)]
   if (step?.source) parts.push(el('code', { class: 'source' }, step.source))
   const isRecorded = !isOffTrace() || position <= commonSteps()
+  const time = isRecorded && promise().times?.[position - 1]
+  if (time) parts[0].append(`, at ${time}`)
   const lines = isRecorded && promise().lines?.[position - 1]
   if (lines) parts.push(el('code', { class: 'source' }, lines))
   if (data.tabs.length > 1) {

@@ -163,31 +163,33 @@ function loopOf(steps, grid) {
 
 /** Return the rules at which time advances in the run that was found, by the numbers of the steps below them. */
 const timeRules = () => (isOffTrace() ? {} : promise().rules ?? {})
-const ruleHeight = (number) => timeRules()[number]?.[2] ?? 0
+const ruleHeight = (number) => (number in timeRules() ? 24 : 0)
 const ruleY = (grid, number) => grid.below(number - 1) + ruleHeight(number) / 2
 const barX = (grid, node) => (node ? grid.x(place[node]) : grid.text + 8)
 
-/** Return each rule with its time, and with the labels of the bars that begin above it. */
+/** Return each rule with its time. */
 function rulesOf(grid) {
-  return Object.entries(timeRules()).flatMap(([number, [time, isLong, , bars]]) => {
+  return Object.entries(timeRules()).flatMap(([number, [time, isLong]]) => {
     const y = ruleY(grid, number)
     return [
       el('path', { class: isLong ? 'rule long' : 'rule', d: `M${widthOf(time, 12, 700) + 14} ${y}H${grid.width - grid.margin}` }),
       el('text', { class: 'label time', x: 6, y: y + 4 }, time),
-      ...bars.map(([node, , , label, tone], line) => el('text', {
-        class: 'label time', 'text-anchor': 'middle', style: `fill:var(--${tone}-ink)`,
-        x: within(grid, barX(grid, node), widthOf(label, 12, 700)), y: y + 4 + 16 * (line - (bars.length - 1) / 2),
-      }, label)),
     ]
   })
 }
 
-/** Return a bar for each fault of a timed run, and for each timer of its race. */
+/** Return a bar for each timer of a timed run's race, with its label at its start. */
 function barsOf(grid) {
-  return (isOffTrace() ? [] : promise().bars ?? []).map(([node, first, last, , tone, , width]) => el('path', {
-    class: 'bar', stroke: `var(--${tone}-edge)`, 'stroke-width': width,
-    d: `M${barX(grid, node)} ${grid.y(first) + 2}V${(grid.y(last) ?? ruleY(grid, last)) - 2}`,
-  }))
+  return (isOffTrace() ? [] : promise().bars ?? []).flatMap(([node, first, last, label, tone, width, line]) => [
+    el('path', {
+      class: 'bar', stroke: `var(--${tone}-edge)`, 'stroke-width': width,
+      d: `M${barX(grid, node)} ${grid.y(first) + 8}V${(grid.y(last) ?? grid.bottom) - 8}`,
+    }),
+    el('text', {
+      class: 'label time', 'text-anchor': 'middle', style: `fill:var(--${tone}-ink)`,
+      x: within(grid, barX(grid, node), widthOf(label, 12, 700)), y: grid.y(first) + 21 + 16 * line,
+    }, label),
+  ])
 }
 
 /** Lifelines have the colour of the node's state; they are dotted while it is down. */

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from everyway.language.message import Envelope, envelope_order
 from everyway.language.time.clocks import Clocks
 from everyway.language.time.outages import OutageTimer, outages_in
+from everyway.language.time.rules import DurationKey
 from everyway.language.time.timed_system import Run
 from everyway.language.time.timers import expiring_in
 from everyway.language.time.timing import AnyTimer, Rule
@@ -35,6 +36,15 @@ class Span(NamedTuple):
     """If it expires or arrives in step ``last``: the seconds for which that step had to wait."""
     most: Fraction | None
     """The seconds after which it is due, if it has a maximum."""
+    awaited: tuple[str, ...]
+    """For a timer: the nodes whose messages restart it when it ends."""
+
+    @property
+    def key(self) -> DurationKey:
+        """The name by which a ``DurationChange`` refers to its duration."""
+        if isinstance(self.clock, Timer):
+            return self.clock.node, self.clock.handler
+        return self.rule.kind, self.clock.fault if isinstance(self.clock, OutageTimer) else self.rule.name
 
 
 def find_spans(clocks: Clocks, run: Run) -> list[Span]:
@@ -73,4 +83,6 @@ def _span(clocks: Clocks, run: Run, clock: AnyTimer | Envelope, first: int, last
         name, node = _OUTAGE_NAMES[clock.fault], clock.nodes[0] if clock.fault == "crashes" else ""
     low, high = bounds.ticks(rule)
     least = (low if has_minimum else 0) * bounds.tick if has_expired else None
-    return Span(clock, name, node, first, last, rule, least, None if high is None else high * bounds.tick)
+    most = None if high is None else high * bounds.tick
+    awaited = clocks.timers.running(run[last - 1][1])[clock].awaited if isinstance(clock, Timer) else ()
+    return Span(clock, name, node, first, last, rule, least, most, tuple(awaited))

@@ -35,7 +35,7 @@ class Stopped(NamedTuple):
     @property
     def is_late(self) -> bool:
         """Whether they can still arrive."""
-        return self.fate == _IN_FLIGHT
+        return self.fate in (_IN_FLIGHT, _HELD)
 
     @property
     def arrives(self) -> bool:
@@ -45,7 +45,7 @@ class Stopped(NamedTuple):
 
 MERGED = "merged"
 """The fate of an abandoned request for which an identical one stays in flight."""
-_IN_FLIGHT = "is still in flight"
+_IN_FLIGHT, _HELD = "is still in flight", "is held"
 _UNHANDLED = "is never handled"
 _IGNORED = "arrives, but is ignored"
 _Ending = tuple[TraceMessage, int, str]
@@ -75,11 +75,23 @@ def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
         *_named_or_cut_off(trace),
         *_futile_messages(trace),
     ]
-    if not endings and all(message.fate is Fate.IN_FLIGHT for message in trace.messages):
+    held = [(one, _cutting_step(trace, one), _HELD) for one in trace.messages if _is_held(trace, one)]
+    endings = [ending for ending in endings if not _is_held(trace, ending[0])]
+    if not (endings or held) and all(message.fate is Fate.IN_FLIGHT for message in trace.messages):
         # Without any arrow, it would seem that the nodes do not communicate.
         endings = [(message, message.sent_by, _IN_FLIGHT) for message in trace.messages]
-    others = (group._replace(is_incidental=True) for group in _group(_invisible_messages(trace, endings)))
+    held += _invisible_messages(trace, [*endings, *held])
+    others = (group._replace(is_incidental=True) for group in _group(held))
     return (*_unsent_messages(trace), *_group(endings), *others)
+
+
+def _is_held(trace: Trace, message: TraceMessage) -> bool:
+    """Return whether a message of a timed run never arrives, because an outage keeps it waiting."""
+    if not (trace.steps and trace.steps[0].time is not None):
+        return False
+    is_blocked = not trace.states[message.sent_by].can_reach(message.sender, message.to)
+    fate = describe_fate(message, trace.steps)
+    return fate in (MERGED, Fate.CUT_OFF.value) or (is_blocked and message.fate is Fate.IN_FLIGHT)
 
 
 def _invisible_messages(trace: Trace, drawn: Iterable[_Ending]) -> Iterator[_Ending]:

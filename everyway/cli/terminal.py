@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, TextIO, TypeGuard
 import typer
 
 from everyway.reports.exit_codes import USAGE_ERROR
+from everyway.support.duration import SPACE_BEFORE_UNIT
 from everyway.support.glyphs import for_encoding, has_symbols
 from everyway.support.printable import is_printable, printable, printable_lines
 
@@ -29,7 +30,6 @@ MAX_WIDTH = 120
 _MIN_TEXT_WIDTH = 24
 _UNBREAKABLE = re.compile(r"(?:^|(?<=:) )(?:everyway (?:check|resume)|pipx?|uv) .*| *(?:`[^`]*`|[^ ])+")
 """A command that ends its line, or a word with the spaces before it. Text in backticks counts as one word."""
-_SPACE_BEFORE_UNIT = re.compile(r"(?<=\d) (?=(?:[mµun]?s|min|h)\b)")
 _GLUE = "\N{NARROW NO-BREAK SPACE}"
 
 _results: TextIO | None = None
@@ -228,7 +228,7 @@ def say(
             return
         lead = ""
     room = max(console.width - column, _MIN_TEXT_WIDTH)
-    words = _SPACE_BEFORE_UNIT.sub(_GLUE, words)
+    words = SPACE_BEFORE_UNIT.sub(_GLUE, words)
     for number, line in enumerate(textwrap.wrap(words, room, break_on_hyphens=False) or [""]):
         text = Text(no_wrap=True, overflow="ellipsis", end="\n")
         text.append(

@@ -170,6 +170,7 @@ def trace_as_json(trace: Trace) -> dict[str, Any]:
         "start": [{"name": name, "value": _CONSTANTS.get(value, value)} for name, value in trace.start],
         "evidence": list(trace.evidence),
         "race": trace.race or None,
+        "remedies": [remedy.as_json() for remedy in trace.remedies or ()],
         "guilty": list(trace.guilty),
         "steps": [_step(step) for step in trace.steps],
         "continuation": [_step(step) for step in trace.continuation.steps] if trace.continuation else [],

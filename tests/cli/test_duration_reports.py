@@ -288,9 +288,11 @@ def test_a_time_with_many_units_covers_no_other_text_of_a_diagram(everyway, sess
     assert not [(one, other) for (one, a), (other, b) in itertools.combinations(words, 2) if a.meets(b)]
 
 
-def test_a_run_names_a_tie_and_counts_in_minutes(everyway, session):
+def test_a_run_names_its_race_and_counts_in_minutes(everyway, session):
     result = everyway("check", session(('"3s"', '"3min"')), "--losses", 1, "--timeout-of", "evict=6min")
-    assert "2 × beat (3 min) ties with evict (6 min)." in text(result)
+    assert "Holds with evict from 7 to 14 min (now 6 min). evict must outlast 2 × beat (3 min)." in text(
+        result
+    )
     assert "6 min > 3 ┃ ● C times out: evict" in text(result)
 
 
@@ -342,12 +344,11 @@ def test_a_pass_without_durations_says_that_periodic_timers_start_together(every
     assert "all timers start together" in text(result)
 
 
-def test_the_caveat_of_a_race_is_printed_only_if_verbose(everyway, session):
-    race, caveat = "15 × beat (3 s) ties with evict (45 s).", "rule out this run, but maybe not others"
+def test_the_remedy_follows_the_run(everyway, session):
     report = text(everyway("check", session(), "--losses", 14))
-    assert race in report
-    assert caveat not in report
-    assert caveat in text(everyway("check", session(), "--losses", 14, "-v"))
+    remedy = "remedy Holds with evict from 46 to 92 s (now 45 s). evict must outlast 15 × beat (3 s)."
+    assert remedy in report.partition("C times out: evict")[2]
+    assert "remedy" not in text(everyway("check", session(), "--losses", 14, "--quiet"))
 
 
 CALLS = (

@@ -1,4 +1,4 @@
-"""A timed violation states its time, its race, the lengths of its faults, and the rules of time that it needs."""
+"""A timed violation states its time, the lengths of its faults, and the rules of time that it needs."""
 
 from __future__ import annotations
 
@@ -11,9 +11,6 @@ from testkit.racing_designs import (
     PAYMENT,
     Backup,
     Holder,
-    Primary,
-    Request,
-    Store,
     charged_once,
     is_done,
     model_of,
@@ -21,12 +18,9 @@ from testkit.racing_designs import (
     two_lead,
 )
 
-from everyway import Node, Outcome, Timing, always, check, choice, durable, eventually, never, on, timeout
-from everyway.counterexamples.causes import timer_races
+from everyway import Node, Outcome, Timing, always, check, durable, eventually, never, timeout
 from everyway.counterexamples.terminal import to_text
 from everyway.reports.check_json import trace_as_json
-
-ANY_LENGTH = "Unless --lasting names it, a fault may last any time."
 
 
 def trace_of(model, promise, **options):
@@ -34,39 +28,16 @@ def trace_of(model, promise, **options):
     return report.trace(report.verdicts[0])
 
 
-def test_the_title_has_the_time_and_the_notes_have_the_race_and_the_fault():
+def test_the_title_has_the_time_and_the_notes_have_the_fault():
     trace = trace_of(LEASE, stale_lease, partitions=1)
     assert trace.title.endswith(" at 14 s, after 1 partition.")
-    assert trace.notes == (
-        "3 × renew (4 s) ends 2 s after expire (10 s).",
-        f"The partition has lasted 6 s. {ANY_LENGTH}",
-    )
-    assert trace_as_json(trace)["race"] == trace.race
-
-
-@pytest.mark.parametrize(
-    ("timing", "race"),
-    [
-        (
-            {"timeouts": {"expire": "12.5s"}},
-            "3 × renew (4 s) + count_failure (1 s) ends 500 ms after expire (12.5 s).",
-        ),
-        ({"timeouts": {"expire": "13s"}}, "3 × renew (4 s) + count_failure (1 s) ties with expire (13 s)."),
-        ({"timeouts": {"renew": "3..4s"}}, "3 × renew (3..4 s) can end up to 2 s after expire (10 s)."),
-        ({"drift": "1%"}, "3 × renew (4 s) can end up to 2.22 s after expire (10 s)."),
-    ],
-)
-def test_the_race_states_its_gap(timing, race):
-    assert trace_of(LEASE, stale_lease, partitions=1, timing=Timing(**timing)).race == race
+    assert trace.notes == ("The partition has lasted 6 s.",)
+    assert (trace.remedies, trace_as_json(trace)["race"]) == (None, None)
 
 
 def test_breaking_the_last_tie_repairs_the_design():
     report = check(LEASE, stale_lease, partitions=1, timing=Timing(timeouts={"expire": "13.001s"}))
     assert report.outcome is Outcome.HOLDS
-
-
-def test_lost_heartbeats_race_with_their_deadline():
-    assert trace_of(HEARTBEAT, two_lead, losses=4).notes == ("5 × beat (1 s) ties with take_over (5 s).",)
 
 
 @pytest.mark.parametrize(
@@ -77,14 +48,8 @@ def test_lost_heartbeats_race_with_their_deadline():
         ({"crashes": 1, "restarts": 1}, "A is down for 4 s"),
     ],
 )
-def test_a_long_fault_replaces_a_race_that_no_heartbeat_can_win(faults, length):
-    race = f"{length}, which with beat (1 s) is long enough for take_over (5 s)."
-    assert trace_of(HEARTBEAT, two_lead, **faults).notes == (race, ANY_LENGTH)
-
-
-def test_a_fault_with_a_length_takes_part_in_the_race():
-    trace = trace_of(HEARTBEAT, two_lead, crashes=1, timing=Timing(lasting={"crashes": "4s"}))
-    assert trace.notes == ("beat (1 s) + downtime (0..4 s) ties with take_over (5 s).", "A is down for 4 s.")
+def test_a_fault_states_its_length(faults, length):
+    assert trace_of(HEARTBEAT, two_lead, **faults).notes == (f"{length}.",)
 
 
 def test_a_fault_begins_as_late_as_the_other_steps_allow():
@@ -95,89 +60,13 @@ def test_a_fault_begins_as_late_as_the_other_steps_allow():
 
 def test_a_fault_that_never_ends_has_no_length():
     trace = trace_of(JOB, eventually(is_done), crashes=1, fairness="strong")
-    assert (trace.moment, trace.bars, trace.notes[-1]) == ("", (), ANY_LENGTH)
-
-
-@frozen
-class Housekeeper(Node):
-    is_tidy: bool = durable(False)
-
-    @timeout(after="30s", awaiting="id")
-    def tidy(self):
-        if not self.is_tidy:
-            return self.become(is_tidy=True)
-
-
-@pytest.mark.slow
-def test_an_unrelated_long_timer_is_not_the_race():
-    trace = trace_of(model_of(A=Holder(), store=Store(), H=Housekeeper()), stale_lease, partitions=1)
-    assert trace.race == "3 × renew (4 s) ends 2 s after expire (10 s)."
-
-
-@frozen
-class Blocked(Node):
-    """Sends no heartbeat during one pause."""
-
-    phase: str = durable("before")
-
-    @choice
-    def pause(self):
-        if self.phase == "before":
-            return self.become(phase="paused")
-
-    @timeout(after="0..9s")
-    def resume(self):
-        if self.phase == "paused":
-            return self.become(phase="after")
-
-    @timeout(after="5s")
-    def beat(self):
-        return self.stay() if self.phase == "paused" else self.send("B", Request())
-
-
-def test_a_timer_without_effect_is_not_the_race():
-    timing = Timing(timeouts={"take_over": "7s"})
-    trace = trace_of(model_of(A=Blocked(), B=Backup()), two_lead, timing=timing)
-    assert trace.race == "beat (5 s) + resume (0..9 s) can end up to 7 s after take_over (7 s)."
-
-
-@frozen
-class BackingOff(Node):
-    attempt: int = durable(0)
-
-    @timeout(after=lambda node: f"{2 ** min(node.attempt, 2)}s", awaiting="id")
-    def retry(self):
-        return self.become(attempt=min(self.attempt + 1, 2)).send("B", Request())
-
-
-def test_a_race_has_the_durations_with_which_its_timers_started():
-    trace = trace_of(model_of(A=BackingOff(), B=Backup()), two_lead, losses=1)
-    assert trace.race == "retry (2 s) + retry (4 s) ends 1 s after take_over (5 s)."
-
-
-@frozen
-class Acknowledging(Backup):
-    @on(Request)
-    def hear(self):
-        return self.send("B2", Request())
-
-
-def test_heartbeats_that_arrive_in_vain_are_no_race():
-    model = model_of(A=Primary(), B=Acknowledging(), B2=Backup())
-    assert trace_of(model, two_lead).race == ""
-
-
-def test_a_very_long_run_gets_no_race(monkeypatch):
-    monkeypatch.setattr(timer_races, "MAX_STEPS", 3)
-    trace = trace_of(HEARTBEAT, two_lead, partitions=1)
-    assert trace.notes == (f"The partition has lasted 4 s. {ANY_LENGTH}",)
+    assert (trace.moment, trace.notes) == ("", ())
 
 
 def test_a_violation_names_the_deadline_that_a_restart_has_renewed():
     trace = trace_of(PAYMENT, charged_once, crashes=1, restarts=1)
     assert trace.notes == (
-        "client is down for 24 h, long enough for forget (24 h).",
-        ANY_LENGTH,
+        "client is down for 24 h.",
         "too_old of client was due by 23 h, but a restart renews each deadline of its node, even a stored one.",
     )
     assert "client crashes (granted to client is discarded)" in to_text(trace, 200)
@@ -206,7 +95,8 @@ def test_a_missed_deadline_names_the_choice_that_could_have_run():
     trace = trace_of(JOB, eventually(is_done, within="9s"))
     assert trace.title == "'is done' is still false after 9 s."
     assert trace.notes == (
-        "finish of W could run throughout the wait. A @choice may take any time; a @timeout has a duration.",
+        "finish of W could run throughout the wait. "
+        "A @choice or a @suspect may take any time; a @timeout has a duration.",
     )
 
 
@@ -214,8 +104,6 @@ def test_a_missed_deadline_is_no_timeout_of_a_node():
     trace = trace_of(
         HEARTBEAT, eventually(lambda world: world["B"].leads, within="2s", name="soon"), crashes=1
     )
-    assert trace.race == "take_over (5 s) ends 3 s after deadline (2 s)."
-    assert [bar.node for bar in trace.bars if bar.label == "deadline (2 s)"] == [""]
     assert "observer" not in to_text(trace)
 
 

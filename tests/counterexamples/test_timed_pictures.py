@@ -1,7 +1,8 @@
-"""The picture of a timed run has a rule for each time, and a bar for each fault and each timer of its race."""
+"""The picture of a timed run has a rule for each time, and a bar for each timer of its race."""
 
 from __future__ import annotations
 
+import functools
 import itertools
 from xml.etree import ElementTree
 
@@ -22,6 +23,7 @@ from everyway import Timing, check, eventually
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.mermaid import to_mermaid
 from everyway.counterexamples.drawing.svg import to_svg
+from everyway.counterexamples.drawing.time_rules import RULE_HEIGHT
 from everyway.counterexamples.terminal import to_text
 
 CHECKS = {
@@ -32,35 +34,37 @@ CHECKS = {
 }
 
 
+@functools.cache
 def trace_of(name):
     model, promise, options = CHECKS[name]
     report = check(model, promise, deadlock=False, **options)
-    return report.trace(report.verdicts[0])
+    return report.trace_with_remedies(report.verdicts[0])
 
 
-def rules_of(name):
-    rules = lay_out_picture(trace_of(name)).rules.values()
-    return [(rule.time, [(bar.node, bar.label) for bar in rule.bars]) for rule in rules]
+def words_in(name):
+    return words_of(ElementTree.fromstring(to_svg(trace_of(name))))
 
 
-def test_each_time_has_a_rule_and_the_late_timer_runs_until_it_is_due():
-    renew = ("A", "renew (4 s)")
-    assert rules_of("lease") == [
-        ("4 s", []),
-        ("8 s", [("store", "expire (10 s)"), renew]),
-        ("9 s", [("", "the partition has lasted 6 s"), renew]),
-        ("12 s", []),
-        ("13 s", [renew]),
-        ("14 s", []),
-        ("renew is due by 16 s", []),
-    ]
+def test_each_time_has_a_rule():
+    rules = lay_out_picture(trace_of("lease")).rules.values()
+    assert [rule.time for rule in rules] == ["4 s", "8 s", "9 s", "12 s", "13 s", "14 s"]
 
 
-def test_a_downtime_shows_its_length():
-    assert rules_of("payment") == [
-        ("0 h", []),
-        ("24 h", [("client", "client is down for 24 h"), ("provider", "forget (24 h)")]),
-    ]
+def test_each_period_of_a_racing_timer_has_a_bar_on_its_node():
+    bars = [(bar.node, bar.label, bar.tone) for bar in trace_of("lease").bars]
+    assert bars == [("store", "expire (10 s)", "wait"), *[("A", "renew (4 s)", "near")] * 3]
+
+
+def test_a_label_stands_at_the_step_that_starts_its_bar():
+    trace = trace_of("lease")
+    layout, [expire, *_] = lay_out_picture(trace), trace.bars
+    boxes = dict(words_in("lease"))
+    start = boxes[str(expire.first)].top
+    assert 0 < boxes["expire (10 s)"].top - start < layout.y(expire.first + 1) - layout.y(expire.first)
+
+
+def test_without_a_better_timer_the_last_timeout_has_a_bar():
+    assert [(bar.node, bar.label) for bar in trace_of("payment").bars] == [("provider", "forget (24 h)")]
 
 
 @pytest.mark.parametrize("name", CHECKS)
@@ -74,19 +78,23 @@ def test_no_text_covers_another_or_leaves_the_picture(name):
 @pytest.mark.parametrize("name", CHECKS)
 def test_each_rule_lies_between_its_steps(name):
     layout = lay_out_picture(trace_of(name))
-    for number, rule in layout.rules.items():
-        assert layout.bottom(number - 1) - layout.above_rule(number - 1) == rule.height
+    for number in layout.rules:
+        assert layout.bottom(number - 1) - layout.above_rule(number - 1) == RULE_HEIGHT
         assert layout.y(number - 1) < layout.above_rule(number - 1) < layout.y(number)
 
 
-def test_the_picture_has_the_time_in_its_headline_and_states_the_race_once():
+def test_the_picture_has_the_time_in_its_headline_and_states_the_remedy_and_the_key_once():
     words = [text for text, _ in words_of(ElementTree.fromstring(to_svg(trace_of("lease"))))]
     assert words[0] == "“Never stale lease” is violated at 14 s, after 1 partition."
-    assert words.count("3 × renew (4 s) ends 2 s after expire (10 s).") == 1
+    assert words.count("Holds with expire from 14 to 28 s (now 10 s).") == 1
+    assert sum(text.startswith("Key: ") for text in words) == 1
 
 
-def test_a_merged_request_is_not_drawn_as_lost():
+def test_each_request_that_a_partition_holds_is_drawn_alike():
     trace = trace_of("lease")
-    assert "request merged" in to_svg(trace)
+    assert [
+        text for text, _ in words_in("lease") if "request " in text and " to " in text and "from" not in text
+    ] == ["request to store is held"] * 2
+    assert "merged" not in to_svg(trace)
     assert "lost" not in to_svg(trace) + to_mermaid(trace)
     assert "╌" not in to_text(trace)

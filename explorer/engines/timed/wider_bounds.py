@@ -59,9 +59,8 @@ class WiderBounds:
         with suppress(ModelError):  # the model need not work beyond its bound
             self._widen()
         for room in dict.fromkeys(self._rooms.values()):
-            with suppress(
-                ModelError, UsageError
-            ):  # a timer may fire in a state that the model does not expect
+            # A timer may fire in a state that the model does not expect.
+            with suppress(ModelError, UsageError):
                 self._relax(room)
         for prop, room in self._rooms.items():
             if room.starved:

@@ -97,10 +97,11 @@ class Exempt(Upload):
 def test_every_output_names_the_exempt_node(capsys):
     found = search(Exempt(), max_work=0.3)
     assert (
-        describe_outcome(found) == "No bug found, assuming that no fault strikes node client or its messages."
+        describe_outcome(found)
+        == "No bug found, assuming that no fault but a partition strikes node client or its messages."
     )
     assert as_json(found)["exempt"] == {"never_fail": ["client"], "never_crash": []}
-    assert "no fault strikes node client" in frontier_page(found)
+    assert "no fault but a partition strikes node client" in frontier_page(found)
     with printing_frontier(found, ReportOptions(), ["m.py"]):
         assert "can_fail = False exempts client" in capsys.readouterr().out
 

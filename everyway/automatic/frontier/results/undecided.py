@@ -149,7 +149,9 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
     if in_search is not None and in_search.parts:
         return with_room_for_jumps(in_search, evidence.check_at(config).system)
     # A random run ignores time bounds, and takes too long for each fault.
-    if evidence.time_mode.is_timed or is_hurried:
+    if evidence.time_mode.is_timed:  # a counter of ticks rises throughout a search that ends before it wraps
+        return in_search if in_search is not None and in_search.is_message_count else None
+    if is_hurried:
         return in_search
     system = evidence.check_at(config).system
     # After Ctrl-C the user expects a quick exit, and the search may have been stuck in a handler.

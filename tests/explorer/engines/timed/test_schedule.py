@@ -37,7 +37,6 @@ def test_the_trace_shows_the_times() -> None:
     trace = report.trace(report["agreement"])
     assert [step.time for step in trace.steps] == list(report["agreement"].times[1:])
     assert trace.title == "P1 committed although C and P2 aborted, at 33 ms."
-    assert trace.race == "3 × delay (1..10 ms) ties with delay (1..10 ms) + stop_waiting (29 ms)."
     assert trace.summary.endswith(
         "only their bounds restrict timeouts; messages may be reordered; delay 1..10 ms, timeout of participant 29 ms"
     )

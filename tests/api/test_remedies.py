@@ -1,0 +1,206 @@
+"""After a timed violation, further checks look for one duration whose change makes the promise hold."""
+
+from unittest import mock
+
+import pytest
+from attrs import frozen
+from testkit.racing_designs import (
+    HEARTBEAT,
+    LEASE,
+    PAYMENT,
+    Backup,
+    Holder,
+    Primary,
+    Request,
+    Store,
+    charged_once,
+    model_of,
+    stale_lease,
+    two_lead,
+)
+
+from everyway import (
+    ModelError,
+    Node,
+    Outcome,
+    Timing,
+    check,
+    durable,
+    leads_to,
+    never,
+    on,
+    suspect,
+    timeout,
+)
+from everyway.api import remedies
+from everyway.api.report import run_to_show, with_worst_run
+from everyway.models import raft
+from everyway.reports.check_json import trace_as_json
+from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
+
+
+def remedied(model, promise, **options):
+    report = check(model, promise, deadlock=False, **options)
+    return report.trace_with_remedies(report.verdicts[0])
+
+
+def test_the_race_counts_the_timer_that_the_run_does_not_reach():
+    trace = remedied(LEASE, stale_lease, partitions=1)
+    assert trace.advice == (
+        "Holds with expire from 14 to 28 s (now 10 s).",
+        "expire must outlast 3 × renew (4 s) + count_failure (1 s).",
+    )
+    values = trace_as_json(trace)
+    assert values["race"] == trace.advice[1]
+    assert values["remedies"] == [
+        {
+            "text": trace.advice[0],
+            "kind": "timeout",
+            "names": ["store.expire"],
+            "at_least": 14.0,
+            "breaks": [],
+        }
+    ]
+
+
+def test_drift_moves_the_border():
+    trace = remedied(LEASE, stale_lease, partitions=1, timing=Timing(drift="5%"))
+    assert trace.advice[0] == "Holds with expire from 15 to 30 s (now 10 s)."
+
+
+def test_lost_heartbeats_need_a_longer_deadline():
+    assert remedied(HEARTBEAT, two_lead, losses=4).advice == (
+        "Holds with take_over from 5.1 to 10.2 s (now 5 s).",
+        "take_over must outlast 5 × beat (1 s).",
+    )
+
+
+@frozen
+class Housekeeper(Node):
+    is_tidy: bool = durable(False)
+
+    @timeout(after="30s", awaiting="id")
+    def tidy(self):
+        if not self.is_tidy:
+            return self.become(is_tidy=True)
+
+
+@pytest.mark.slow
+def test_an_unrelated_timer_is_not_named():
+    trace = remedied(model_of(A=Holder(), store=Store(), H=Housekeeper()), stale_lease, partitions=1)
+    assert "tidy" not in " ".join(trace.advice)
+    assert trace.remedies[0].text == "Holds with expire from 14 to 28 s (now 10 s)."
+
+
+def test_no_timeout_outlasts_an_unlimited_outage():
+    assert remedied(PAYMENT, charged_once, crashes=1, restarts=1).advice == (
+        "Holds if crashes last at most 23 h.",
+        "The violation follows step 4, where forget of provider fires after 24 h.",
+    )
+
+
+def test_the_length_of_a_partition_is_qualified_if_dropped_messages_break_it():
+    [remedy] = remedied(HEARTBEAT, two_lead, partitions=1).remedies
+    assert remedy.text == "Holds if partitions last at most 3.9 s, unless an outage drops messages."
+
+
+@frozen
+class BackingOff(Node):
+    cap: float = 8
+    attempt: int = durable(0)
+
+    @timeout(after=lambda node: f"{min(2**node.attempt, node.cap)}s", awaiting="id")
+    def retry(self):
+        return self.become(attempt=min(self.attempt + 1, 3)).send("B", Request())
+
+
+def test_a_backoff_gets_a_cap():
+    assert remedied(model_of(A=BackingOff(), B=Backup()), two_lead).advice[0] == (
+        "Holds with retry at most 4.9 s (up to 8 s in this run)."
+    )
+    assert check(model_of(A=BackingOff(4.9), B=Backup()), two_lead, deadlock=False).outcome is Outcome.HOLDS
+
+
+def test_a_missed_failover_is_not_cured_by_a_shorter_crash():
+    in_time = leads_to(
+        lambda world: not world.is_up("A"), lambda world: world["B"].leads, within="2s", name="soon"
+    )
+    trace = remedied(HEARTBEAT, in_time, crashes="1:A")
+    assert [remedy.kind for remedy in trace.remedies] == ["timeout", "deadline"]
+
+
+@frozen
+class Acknowledging(Backup):
+    @on(Request)
+    def hear(self):
+        return self.send("B2", Request())
+
+
+def test_a_flaw_in_the_logic_gets_a_fact_and_no_advice():
+    trace = remedied(model_of(A=Primary(), B=Acknowledging(), B2=Backup()), two_lead)
+    assert trace.remedies == ()
+    assert trace.race.endswith("where take_over of B fires after 5 s.")
+
+
+@pytest.mark.parametrize(
+    "limit",
+    [{"MAX_STEPS": 3}, {"REMEDY_WORK": 0}, {"is_interrupted": lambda: True}],
+    ids=["long", "no work", "Ctrl-C"],
+)
+def test_nothing_is_advised_without_a_check(limit):
+    with mock.patch.multiple(remedies, **limit):
+        assert remedied(LEASE, stale_lease, partitions=1).remedies == ()
+
+
+def test_only_a_failed_assertion_pays_for_the_remedy():
+    with mock.patch.object(remedies, "with_remedies", side_effect=AssertionError):
+        report = assert_violated(LEASE, stale_lease, partitions=1)
+        assert report.trace(report.verdicts[0]).advice == ()
+    for assertion in (assert_holds, assert_survives):
+        with pytest.raises(CounterexampleFound) as failure:
+            assertion(HEARTBEAT, two_lead, losses=4)
+        assert "Holds with take_over from 5.1 to 10.2 s (now 5 s)." in failure.value.__notes__[-1]
+
+
+def test_a_pass_draws_the_run_that_takes_longest():
+    report = check(raft.Staggered(), "elected-in-time", crashes=1)
+    trace = run_to_show(with_worst_run(report))
+    assert (trace.property, trace.times[-1]) == (
+        "elected in time takes 660 ms at worst",
+        report.verdicts[0].worst_case.seconds,
+    )
+    assert raft.some_server_leads(trace.states[-1])
+    assert "term" not in trace.subject
+
+
+def test_a_wait_that_never_begins_has_no_length():
+    in_time = leads_to(lambda world: not world.is_up("A"), lambda world: world["B"].leads, within="9s")
+    report = check(HEARTBEAT, in_time, deadlock=False)
+    assert str(report.verdicts[0].worst_case) == "no run has to wait for it"
+    assert with_worst_run(report) is report
+
+
+@frozen
+class Watcher(Backup):
+    has_noticed: bool = durable(False)
+
+    @suspect
+    def notice(self, node):
+        return self.become(has_noticed=True)
+
+
+def test_a_missed_deadline_names_the_idle_failure_detector():
+    in_time = leads_to(lambda world: not world.is_up("A"), lambda world: world["B"].has_noticed, within="3s")
+    trace = remedied(model_of(A=Primary(), B=Watcher()), in_time, crashes="1:A")
+    assert trace.notes[-1].startswith("notice of B could run throughout the wait.")
+
+
+def test_a_duration_for_each_peer_is_refused_with_what_to_write():
+    @frozen
+    class Leader(Node):
+        @timeout(after=lambda node, peer: "1s", awaiting=lambda node: ["B"])
+        def beat(self, peer):
+            return self.send(peer, Request())
+
+    with pytest.raises(ModelError, match="For a duration for each peer, write a timeout for each"):
+        check(model_of(A=Leader(), B=Backup()), never(lambda world: world["B"].leads))

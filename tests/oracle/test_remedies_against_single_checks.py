@@ -1,0 +1,93 @@
+"""Each remedy holds in a separate check of the changed design, and in the independent integer-time semantics."""
+
+from contextlib import suppress
+from math import ceil, floor
+from unittest import mock
+
+import pytest
+from attrs import evolve
+from testkit.integer_time import IntegerTime, TooManyStatesError
+from testkit.random_cases import CAMPAIGN
+from testkit.random_timed_cases import random_case, random_extended_case
+from testkit.timed_cases import Bounds
+
+from everyway import Limits, Outcome, check
+from everyway.api import remedies
+from everyway.language.time.rules import Rule
+
+
+def remedies_of(case):
+    """Yield each remedy of a case, with its report and the name of its promise."""
+    report = check(case.model, limits=Limits(max_states=400), **case.options)
+    for name in case.promises:
+        if (verdict := report[name]).outcome is Outcome.VIOLATED and verdict.path is not None:
+            with mock.patch.multiple(remedies, REMEDY_WORK=0.6, CHECK_WORK=0.4):
+                found = report.trace_with_remedies(verdict).remedies
+            yield from ((report, name, remedy) for remedy in found)
+
+
+def rules_of(report, remedy):
+    """Return the rules that a user would write for the remedy of a timeout or of a length."""
+    bounds, change = report.check.time_bounds, remedy.change
+    if remedy.kind == "length":
+        [(_, fault)] = change.keys
+        before = bounds.timing.length_of(fault)
+        return [Rule("length", fault, change.applied(before.takes if before else remedies.Interval()))]
+    return [
+        Rule("timeout", ".".join(key), change.applied(bounds.timer_rule(*key).takes)) for key in change.keys
+    ]
+
+
+def in_whole_seconds(case, remedy, rule):
+    """Return a case with the whole seconds of a rule; None if it has none."""
+    low, high = ceil(rule.takes.low), None if rule.takes.high is None else floor(rule.takes.high)
+    if high is not None and high < max(low, 1):
+        return None
+    if remedy.kind == "length":
+        return evolve(case, lasting={**case.lasting, rule.name: Bounds(low, high)})
+    handlers = [
+        evolve(one, bounds=Bounds(low, high), duration_field="")
+        if (one.node, one.name) in remedy.change.keys
+        else one
+        for one in case.handlers
+    ]
+    return evolve(case, handlers=tuple(handlers))
+
+
+def confirm_remedies(seed):
+    """Return the number of remedies of a random case, after checking each."""
+    case, count = evolve((random_case, random_extended_case)[seed % 2](seed), copies=1), 0
+    for report, name, remedy in remedies_of(case):
+        repaired, options = None, case.options
+        if remedy.kind == "deadline":
+            longer = evolve(case.promises[name], within=ceil(remedy.change.seconds))
+            repaired = evolve(case, promises={**case.promises, name: longer})
+            model, options = repaired.model, repaired.options
+        elif remedy.kind == "backoff":
+            continue  # a cap needs another model; see test_remedies.py
+        else:
+            rules, timing = rules_of(report, remedy), report.check.timing
+            kind = "lasting" if remedy.kind == "length" else "timeouts"
+            model = case.model
+            options = {**options, "timing": evolve(timing, **{kind: [*getattr(timing, kind), *rules]})}
+            repaired = in_whole_seconds(case, remedy, rules[0])
+        assert check(model, name, **options)[name].outcome is Outcome.HOLDS, (seed, remedy.text)
+        with suppress(TooManyStatesError):
+            assert repaired is None or IntegerTime(repaired).holds(repaired.promises[name]), (
+                seed,
+                remedy.text,
+            )
+        count += 1
+    return count
+
+
+@pytest.mark.parametrize(
+    "seeds",
+    [
+        pytest.param(range(8), marks=pytest.mark.slow),
+        *(pytest.param(range(start, start + 25), marks=CAMPAIGN) for start in range(8, 208, 25)),
+    ],
+    ids=str,
+)
+def test_a_remedy_holds(seeds):
+    assert sum(map(confirm_remedies, seeds))
