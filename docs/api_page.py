@@ -89,7 +89,7 @@ LINKED_MEMBERS = {
         "../how-to/models.md#promises": "promises",
         "../how-to/models.md#networks": "network links in_flight",
         "../how-to/timeouts.md": "timeouts",
-        "../how-to/time.md#delays-and-drift": "timing",
+        "time-bounds.md": "timing",
         "semantics.md#polls-and-retries": "merges_copies",
         "../how-to/checks.md#assumptions-and-known-limits": "assumes",
         "../how-to/shared-variables.md#a-table-beside-nodes": "variables",

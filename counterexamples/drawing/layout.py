@@ -22,7 +22,7 @@ from attrs import evolve, field, frozen
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.runs.folding import folds
 from everyway.counterexamples.runs.stopped import Stopped, dangling_messages, describe_fate, stopped_messages
-from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep, cite
+from everyway.counterexamples.trace import Bar, Fate, Tone, Trace, TraceMessage, TraceStep, cite
 from everyway.counterexamples.values.parts import parts_of
 from everyway.counterexamples.wording.labels import describe_change
 from everyway.counterexamples.wording.metrics import (
@@ -41,7 +41,7 @@ from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
 from .annotations import step_notes
-from .time_rules import RULE_HEIGHT, TimeRule, time_rules
+from .time_rules import LABEL_HEIGHT, RULE_HEIGHT, TimeRule, time_rules
 
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""
@@ -212,10 +212,16 @@ class Layout:
         return tuple(itertools.accumulate([*heights, ROW_HEIGHT], initial=first))
 
     def _room_below(self, number: int) -> float:
-        """Return the height of what stands below a step: its note, messages that never arrive, and the divider."""
+        """Return the height of what stands below a step: labels, a note, messages that never arrive, the divider."""
         note = LINE_HEIGHT * (len(self.notes[number]) + 1) if number in self.notes else 0
         divider = DIVIDER_HEIGHT if number == self.continued_after else 0
-        return max(note, STOPPED_HEIGHT * len(self.stopped_after(number))) + divider
+        labels = LABEL_HEIGHT * len(self.bars_from(number))
+        return labels + max(note, STOPPED_HEIGHT * len(self.stopped_after(number))) + divider
+
+    def bars_from(self, number: int) -> list[Bar]:
+        """Return the bars whose labels stand below a step, because it starts them and is not folded."""
+        bars = [bar for bar in self.trace.bars if bar.first == number]
+        return [] if bars and any(number in fold for fold in self.folds) else bars
 
     def _rule_height(self, row: int) -> float:
         """Return the height of the rule with which a row ends; 0 if it has none."""
@@ -256,8 +262,8 @@ class Layout:
         return self.top + upper + (lower - upper) * (row - near + 0.5)
 
     def below(self, number: int) -> float:
-        """Return the y coordinate at which the lines below a step begin."""
-        return self.above_rule(number) - self._room_below(number)
+        """Return the y coordinate at which the lines below a step begin, after the labels of bars."""
+        return self.above_rule(number) - self._room_below(number) + LABEL_HEIGHT * len(self.bars_from(number))
 
     def above_rule(self, number: int) -> float:
         """Return the y coordinate at which the rule below a step begins; without one, that of ``bottom``."""

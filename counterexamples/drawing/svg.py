@@ -38,7 +38,7 @@ from .layout import (
     writes_heading,
 )
 from .theme import THEMES, ThemeName
-from .time_rules import BAR_GAP, BAR_WIDTHS, LABEL_HEIGHT, RULE_HEIGHT, label_lines
+from .time_rules import BAR_GAP, BAR_WIDTHS, LABEL_HEIGHT, RULE_HEIGHT
 
 _HANGING_INDENT = 12.0
 """The indentation of the further lines of a change."""
@@ -303,16 +303,15 @@ class _Painter:
             self.canvas.text(PAD, y + 4.3, rule.time, STORY_SIZE, theme.ink, "start", bold=True)
 
     def _bars(self) -> None:
-        layout, bars = self.layout, self.trace.bars
-        for bar, line in zip(bars, label_lines(bars), strict=True):
+        layout = self.layout
+        for bar in self.trace.bars:
             top = layout.y(bar.first) + BAR_GAP if bar.first else layout.top + 4
-            bottom = min(layout.y(bar.last) - BAR_GAP, layout.end)
+            bottom = max(top, min(layout.y(bar.last) - BAR_GAP, layout.end))
             x, shade = layout.columns.get(bar.node, layout.lanes[0]), self.theme.tones[bar.tone]
-            if bottom > top:  # otherwise it is folded
-                self.canvas.line(x, top, x, bottom, shade.edge, BAR_WIDTHS[bar.tone], ' opacity=".35"')
-                baseline = top + LABEL_HEIGHT * (line + 0.8)
-                side = 1 if x == max(layout.columns.values()) else -1  # away from the arrows
-                x += side * (text_width(bar.label, STORY_SIZE, bold=True) / 2 - BAR_GAP)
+            self.canvas.line(x, top, x, bottom, shade.edge, BAR_WIDTHS[bar.tone], ' opacity=".35"')
+            if bar in (labelled := layout.bars_from(bar.first)):
+                x = min(x, layout.width - PAD - text_width(bar.label, STORY_SIZE, bold=True) / 2)
+                baseline = layout.below(bar.first) - LABEL_HEIGHT * labelled.index(bar) - 6
                 self.overlay.text(x, baseline, bar.label, STORY_SIZE, shade.ink, bold=True, plate=shade.fill)
 
     def _lifelines(self) -> None:

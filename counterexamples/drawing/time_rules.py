@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Container, Sequence
 from typing import NamedTuple
 
-from everyway.counterexamples.trace import Bar, Trace
+from everyway.counterexamples.trace import Trace
 from everyway.support.duration import format_time
 
 BAR_WIDTHS = {"wait": 22, "near": 14}
@@ -34,9 +34,3 @@ def time_rules(trace: Trace, times: Sequence[str], hidden: Container[int] = ()) 
         later = f" ({format_time(gap)} later)" if is_long else ""
         rules[number] = TimeRule(times[number - 1] + later, is_long)
     return rules
-
-
-def label_lines(bars: Sequence[Bar]) -> list[int]:
-    """Return the line of each bar's label below the step that starts it. Bars that start together get one each."""
-    starts = [(bar.node, bar.first) for bar in bars]
-    return [starts[:position].count(start) for position, start in enumerate(starts)]

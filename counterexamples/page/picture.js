@@ -180,14 +180,15 @@ function rulesOf(grid) {
 
 /** Return a bar for each timer of a timed run's race, with its label at its start. */
 function barsOf(grid) {
-  return (isOffTrace() ? [] : promise().bars ?? []).flatMap(([node, first, last, label, tone, width, line]) => [
+  return (isOffTrace() ? [] : promise().bars ?? []).flatMap(([node, first, last, label, tone, width], at, bars) => [
     el('path', {
       class: 'bar', stroke: `var(--${tone}-edge)`, 'stroke-width': width,
       d: `M${barX(grid, node)} ${grid.y(first) + 8}V${(grid.y(last) ?? grid.bottom) - 8}`,
     }),
     el('text', {
       class: 'label time', 'text-anchor': 'middle', style: `fill:var(--${tone}-ink)`,
-      x: within(grid, barX(grid, node), widthOf(label, 12, 700)), y: grid.y(first) + 21 + 16 * line,
+      x: within(grid, barX(grid, node), widthOf(label, 12, 700)),
+      y: grid.y(first) + 24 + 14 * bars.slice(0, at).filter((other) => other[1] === first).length,
     }, label),
   ])
 }

@@ -11,7 +11,7 @@ from everyway.language.world import Timer
 
 COMMON_START = Finding(
     "timers-start-together",
-    "all timers start together; with @timeout(after=...), periodic ones have any phase",
+    "all timers start at 0 s",
     is_assumption=True,
 )
 

@@ -341,7 +341,7 @@ def test_a_pass_without_durations_says_that_periodic_timers_start_together(every
     bounds = ["--delay", "0s", "--timeout-of", "member=3s", "--timeout-of", "C=45s"]
     result = everyway("check", model, "--crashes", 0, *bounds)
     assert result.exit_code == 0
-    assert "all timers start together" in text(result)
+    assert "all timers start at 0 s" in text(result)
 
 
 def test_the_remedy_follows_the_run(everyway, session):

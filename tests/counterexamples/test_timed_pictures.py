@@ -60,7 +60,7 @@ def test_a_label_stands_at_the_step_that_starts_its_bar():
     layout, [expire, *_] = lay_out_picture(trace), trace.bars
     boxes = dict(words_in("lease"))
     start = boxes[str(expire.first)].top
-    assert 0 < boxes["expire (10 s)"].top - start < layout.y(expire.first + 1) - layout.y(expire.first)
+    assert 0 < boxes["expire (10 s)"].top - start < layout.bottom(expire.first) - layout.y(expire.first)
 
 
 def test_without_a_better_timer_the_last_timeout_has_a_bar():
