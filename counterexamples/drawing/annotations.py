@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
 
 CONTINUATION_HEADING = "What happens next, for example:"
-BAR_KEY = "Key: a bar is one period of a timer. Blue is the timer named above; amber ones race against it."
 
 
 def step_notes(trace: Trace) -> dict[int, str]:
@@ -84,11 +83,13 @@ def frame_of(trace: Trace) -> Frame:
         promise = trace.expectation
     notes = (*trace.advice, *notes)
     if trace.remedies and not ending:
-        ending, notes = notes[0], notes[1:]
+        ending, notes = f"Remedy: {notes[0]}", notes[1:]
     noted = _refusal_notes(trace)
     notes = (*(str(waiting) for waiting in trace.waiting if waiting.sent_by not in noted), *notes)
-    if trace.bars:
-        notes += (BAR_KEY if len({bar.tone for bar in trace.bars}) > 1 else BAR_KEY.partition(";")[0] + ".",)
+    names = {bar.tone: bar.label.partition(" (")[0] for bar in trace.bars}
+    if "wait" in names:
+        rivals = ", and amber for the timers that race against it" if "near" in names else ""
+        notes += (f"Key: a wide bar is one period of a timer: blue for {names['wait']}{rivals}.",)
     if trace.lasting:
         notes += (f"In this run, {trace.lasting}.",)
     if trace.variant:

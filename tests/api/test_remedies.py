@@ -23,6 +23,7 @@ from everyway import (
     ModelError,
     Node,
     Outcome,
+    Process,
     Timing,
     check,
     durable,
@@ -116,7 +117,7 @@ class BackingOff(Node):
 
 def test_a_backoff_gets_a_cap():
     assert remedied(model_of(A=BackingOff(), B=Backup()), two_lead).advice[0] == (
-        "Holds with retry at most 4.9 s (up to 8 s in this run)."
+        "Holds with retry capped at 4.9 s (now up to 8 s)."
     )
     assert check(model_of(A=BackingOff(4.9), B=Backup()), two_lead, deadlock=False).outcome is Outcome.HOLDS
 
@@ -204,3 +205,47 @@ def test_a_duration_for_each_peer_is_refused_with_what_to_write():
 
     with pytest.raises(ModelError, match="For a duration for each peer, write a timeout for each"):
         check(model_of(A=Leader(), B=Backup()), never(lambda world: world["B"].leads))
+
+
+@frozen
+class Counting(Primary):
+    sent: int = durable(0)
+
+    def beat(self):
+        return self.become(sent=self.sent + 1).send("B", Request())
+
+
+def test_a_counter_gets_a_bound_for_the_remedy():
+    trace = remedied(model_of(A=Counting(), B=Backup()), two_lead, losses=4, stop_when_decided=True)
+    assert trace.advice[0] == "Holds with take_over from 5.1 to 10.2 s (now 5 s) while A.sent ≤ 4."
+
+
+@frozen
+class Balancer(Process):
+    can_crash = False
+    misses: int = durable(0)
+
+    @timeout(after="5s")
+    def probe(self):
+        return self.call("A", Request())
+
+    @on(Request)
+    def hear(self):
+        return self.become(misses=0)
+
+    @timeout(after="2s", awaiting="calls")
+    def miss(self):
+        return self.become(misses=min(self.misses + 1, 3))
+
+
+@frozen
+class Backend(Process):
+    @on(Request)
+    def reply(self):
+        return self.answer(Request())
+
+
+def test_a_period_is_shortened_although_a_much_shorter_one_fails_again():
+    in_time = leads_to(lambda world: not world.is_up("A"), lambda world: world["B"].misses == 3, within="15s")
+    trace = remedied(model_of(A=Backend(), B=Balancer()), in_time, crashes=1)
+    assert trace.advice[0] == "Holds with probe from 3.44 to 4.3 s (now 5 s)."

@@ -86,7 +86,7 @@ def test_each_rule_lies_between_its_steps(name):
 def test_the_picture_has_the_time_in_its_headline_and_states_the_remedy_and_the_key_once():
     words = [text for text, _ in words_of(ElementTree.fromstring(to_svg(trace_of("lease"))))]
     assert words[0] == "“Never stale lease” is violated at 14 s, after 1 partition."
-    assert words.count("Holds with expire from 14 to 28 s (now 10 s).") == 1
+    assert words.count("Remedy: Holds with expire from 14 to 28 s (now 10 s).") == 1
     assert sum(text.startswith("Key: ") for text in words) == 1
 
 

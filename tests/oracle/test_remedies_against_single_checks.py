@@ -60,7 +60,7 @@ def confirm_remedies(seed):
     for report, name, remedy in remedies_of(case):
         repaired, options = None, case.options
         if remedy.kind == "deadline":
-            longer = evolve(case.promises[name], within=ceil(remedy.change.seconds))
+            longer = case.promises[name]._replace(within=ceil(remedy.change.seconds))
             repaired = evolve(case, promises={**case.promises, name: longer})
             model, options = repaired.model, repaired.options
         elif remedy.kind == "backoff":
