@@ -6,6 +6,7 @@ import pytest
 from attrs import frozen
 from testkit.racing_designs import (
     HEARTBEAT,
+    JOB,
     LEASE,
     PAYMENT,
     Backup,
@@ -14,6 +15,7 @@ from testkit.racing_designs import (
     Request,
     Store,
     charged_once,
+    is_done,
     model_of,
     stale_lease,
     two_lead,
@@ -27,9 +29,11 @@ from everyway import (
     Timing,
     check,
     durable,
+    eventually,
     leads_to,
     never,
     on,
+    recoverable,
     suspect,
     timeout,
 )
@@ -249,3 +253,13 @@ def test_a_period_is_shortened_although_a_much_shorter_one_fails_again():
     in_time = leads_to(lambda world: not world.is_up("A"), lambda world: world["B"].misses == 3, within="15s")
     trace = remedied(model_of(A=Backend(), B=Balancer()), in_time, crashes=1)
     assert trace.advice[0] == "Holds with probe from 3.44 to 4.3 s (now 5 s)."
+
+
+def test_a_fault_that_never_ends_gets_no_length():
+    trace = remedied(JOB, eventually(is_done), crashes=1, fairness="strong")
+    assert "length" not in [remedy.kind for remedy in trace.remedies]
+
+
+def test_a_trap_at_the_start_has_no_advice():
+    never_leads = recoverable(lambda world: world["B"].leads)
+    assert remedied(HEARTBEAT, never_leads).advice == ()

@@ -61,7 +61,10 @@ def test_the_table_says_if_drops_would_break_a_cell():
 
 def test_a_pass_states_the_default_network_if_the_other_is_undecided(monkeypatch):
     monkeypatch.setattr(dropping_outages, "TIMED_WORK", -1)
-    expected = ("outage-delays-messages", "a partition loses no message (see --losses any:blocked)")
+    expected = (
+        "outage-delays-messages",
+        "a partition loses no message; it is undecided whether that matters (see --losses any:blocked)",
+    )
     assert stated(lasting("2s")) == [expected]
 
 
