@@ -110,7 +110,8 @@ def as_json(report: Report) -> dict[str, Any]:
 
 
 def _verdict(report: Report, verdict: Verdict) -> dict[str, Any]:
-    trace = report.trace(verdict) if verdict.path is not None else None
+    replay = report.trace_with_remedies if verdict is report.shown() else report.trace
+    trace = replay(verdict) if verdict.path is not None else None
     unconfirmed = report.unconfirmed_trace(verdict)
     return {
         "property": verdict.property.name,

@@ -40,7 +40,7 @@ from everyway import (
 from everyway.api import remedies
 from everyway.api.report import run_to_show, with_worst_run
 from everyway.models import raft
-from everyway.reports.check_json import trace_as_json
+from everyway.reports.check_json import as_json
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
 
 
@@ -55,7 +55,7 @@ def test_the_race_counts_the_timer_that_the_run_does_not_reach():
         "Holds with expire from 14 to 28 s (now 10 s).",
         "expire must outlast 3 × renew (4 s) + count_failure (1 s).",
     )
-    values = trace_as_json(trace)
+    values = as_json(check(LEASE, stale_lease, partitions=1, deadlock=False))["verdicts"][0]["trace"]
     assert values["race"] == trace.advice[1]
     assert values["remedies"] == [
         {
