@@ -54,8 +54,8 @@ def first_node_never_restarts(original, tables, node):
 
 
 @fault("explorer.engines.tables.protocol", "ProtocolTables._message_faults")
-def one_channel_is_reliable(original, tables, sender, to):
-    return no_moves(tables) if (sender, to) == (1, 0) else original(tables, sender, to)
+def one_channel_is_reliable(original, tables, sender, to, *others):
+    return no_moves(tables) if (sender, to) == (1, 0) else original(tables, sender, to, *others)
 
 
 @fault("explorer.engines.tables.protocol", "ProtocolTables._drop")
