@@ -15,7 +15,9 @@ from testkit.timed_comparison import extended_differences
 
 TOO_LARGE = {24, 31, 38, 62, 115, 120, 138, 145, 187, 227, 253, 258, 262, 285}
 """The seeds for which the oracle exceeds its limits."""
-SEEDS = [seed for seed in range(329) if seed not in TOO_LARGE]
+NEEDS_A_HEAL = 461
+"""The first seed whose result depends on the budget of heals, for a partition without a length."""
+SEEDS = [*(seed for seed in range(329) if seed not in TOO_LARGE), NEEDS_A_HEAL]
 QUICK_SEEDS = (10, 28, 40, 60, 118)
 MAX_STATES_FOR_RULES = 1_000
 

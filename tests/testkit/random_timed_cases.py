@@ -71,12 +71,17 @@ def random_extended_case(seed: int) -> TimedCase:
     while True:
         case = _ExtendedGenerator(source, is_for_liveness, features).case()
         if _extended_size(case) <= MAX_EXTENDED_SIZE and features_of(case) == features:
-            return _without_shared_heals(case)
+            return _with_fitting_heals(case)
 
 
-def _without_shared_heals(case: TimedCase) -> TimedCase:
-    """The checker refuses a budget of heals for two kinds of faults of which only one has a length."""
+def _with_fitting_heals(case: TimedCase) -> TimedCase:
+    """Forbid the healing of a partition without a length, beside a crash that has one.
+
+    The checker refuses a budget of heals for two kinds of faults that heal, if only one of them has a length.
+    """
     kinds = {"partitions", "cuts"}
+    if "partitions" in case.faults and case.lasting.keys() == {"crashes"}:
+        return evolve(case, faults={**case.faults, "heals": 0})
     if kinds <= case.faults.keys() and len(kinds & case.lasting.keys()) == 1:
         return evolve(case, faults={kind: count for kind, count in case.faults.items() if kind != "heals"})
     return case

@@ -159,7 +159,7 @@ def reason_to_leave_undecided(oracle: IntegerTime, promise: PromiseSpec, verdict
     if oracle.withholds_copies and verdict.unconfirmed is not None:
         return "(a copy was withheld)"
     has_run = oracle.holds(promise) == (promise.kind == "possible")
-    if oracle.case.has_durations and oracle.deliveries_can_stop_time and not has_run:
+    if oracle.deliveries_can_stop_time and not has_run:
         return "(deliveries can stop time)"
     if features_of(oracle.case) & {"lasting", "within"} and oracle.deliveries_can_cycle and not has_run:
         return "(deliveries can stop time)"
