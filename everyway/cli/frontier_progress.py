@@ -8,10 +8,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-import attrs
 from attrs import evolve
 
-from everyway.language.transition_system import model_of
 from everyway.support.glyphs import with_ascii_symbols
 from everyway.support.naming import counted
 from everyway.support.printable import printable
@@ -131,7 +129,7 @@ def describe_progress(search: Progress, *, command_has_quick: bool = True) -> st
         f"{max(0, search.within - search.seconds):.0f} s left" if has_deadline else f"{search.seconds:.0f} s"
     )
     if search.looks_for:
-        may_add_quick = command_has_quick and not (search.is_quick or _model_takes_quick(search))
+        may_add_quick = command_has_quick and not search.is_quick
         ways = "Ctrl-C or --quick" if may_add_quick else "Ctrl-C"
         return f"{clock} · looking for {search.looks_for} · {ways} skips this"
     return " · ".join([clock, search.stage, counted(search.checks, "check"), "Ctrl-C reports now"])
@@ -144,13 +142,7 @@ def describe_next_step(search: Progress) -> str:
     raisable = [axis for axis in search.axes if axis.is_parameter and axis.usual < axis.highest]
     has_sizes = any(type(axis.value(axis.usual)) is int for axis in raisable)
     places = "in mixed faults and larger sizes" if has_sizes else "under mixed faults"
-    hint = "" if _model_takes_quick(search) else " (--quick skips this)"
-    return f"Now looking for bugs {places}{hint} ..."
-
-
-def _model_takes_quick(search: Progress) -> bool:
-    """Return whether ``--quick`` would set a parameter of the model."""
-    return "quick" in attrs.fields_dict(type(model_of(search.check.system)))
+    return f"Now looking for bugs {places} (--quick skips this) ..."
 
 
 @contextmanager

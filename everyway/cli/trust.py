@@ -37,6 +37,8 @@ class Resumption:
     """The model that was named on the command line; empty if none was."""
     given_promises: tuple[str, ...] = ()
     """The files and modules of promises that were named on the command line."""
+    is_single_check: bool = False
+    """Whether the folder holds a single check. That stays one, whatever its options select in this release."""
     _confirmed: set[str] = Factory(set)
     """The code that the user has agreed to run."""
 

@@ -47,7 +47,13 @@ def with_stored_timeouts(
 
 
 def in_present_terms(stored: Mapping[str, Any], revision: int, system: object) -> Mapping[str, Any]:
-    """Return a stored check in its JSON form. Former late timeouts count as staggered, if ``system`` can tell."""
+    """Return a stored check in its JSON form. Former late timeouts count as staggered, if ``system`` can tell.
+
+    A variant of ``acid`` had a second name up to release 0.17.
+    """
+    if stored["model"]["title"] == "acid (no-time-out)":
+        model = {**stored["model"], "title": "acid (no-timeout)", "variant": "no-timeout"}
+        stored = {**stored, "class": "NoTimeOut", "model": model}
     bounds = stored["bounds"] or {}
     is_former = revision < FIRST_SIMULTANEOUS_REVISION and bounds.get("timeouts") == Timeouts.LATE.value
     can_tell = isinstance(system, System) and (

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Mapping
 from types import ModuleType
 from typing import Annotated, Any
 
@@ -42,15 +41,6 @@ class ProveCommand(ModelCommand):
             found = ctx.parent.command.get_command(ctx.parent, other)
             found.main(args=words, prog_name=f"everyway prove {name}", standalone_mode=True)
         return super().parse_args(ctx, args)
-
-    def find_model(self, ctx: typer.Context, values: Mapping[str, Any]) -> type | None:
-        """Return the protocol to prove; None if the arguments name a theory."""
-        name, variant = values["name"], values["variant"]
-        if values["model"]:
-            return find_target(values["model"], variant)
-        if name is None or name.startswith("-"):
-            return None
-        return _model_in(_module_of(match_case(name, THEOREMS)), name, variant)
 
     def print_model_parameters(self, ctx: Any) -> None:
         """Print nothing, because a word such as ``paxos`` names a theory here."""

@@ -94,13 +94,3 @@ def test_a_work_budget_also_limits_the_check_of_the_other_protocol(monkeypatch) 
     monkeypatch.setattr("everyway.api.explanation.STATES_PER_WORK", 2)
     found = compare(Transfer, TrustingTransfer, within=math.inf, max_work=0.5, workers=1)
     assert (found.differences, found.broken_in_one) == ((), ("no money from nowhere",))
-
-
-@frozen
-class Batched(Transfer):
-    max_work: int = 1
-
-
-def test_the_keyword_max_work_yields_to_a_parameter_of_both_models() -> None:
-    found = compare(Batched, Batched, within=0, max_work=0, workers=1)
-    assert [frontier.check.system.protocol for frontier in found.frontiers] == [Batched(0), Batched(0)]

@@ -3,7 +3,6 @@
 import random
 
 import pytest
-from attrs import frozen
 from testkit.automata import RAISE, REPLY, Automata, Automaton, automata, in_phase
 
 from everyway import Limits, Outcome, UsageError, check, eventually, every_step, never, possible, recoverable
@@ -181,20 +180,6 @@ def test_the_depth_is_a_whole_number(depth):
 def test_an_option_that_would_skip_short_runs_is_refused(options):
     with pytest.raises(UsageError, match="leave out"):
         assert_holds(automata(CHAIN), NEVER_FOUR, up_to_depth=3, **options)
-
-
-@frozen
-class Tree(Automata):
-    up_to_depth: int = 5
-
-    def nodes(self):
-        return {"A": Automaton(CHAIN[: self.up_to_depth])}
-
-
-def test_the_keyword_yields_to_a_parameter_of_the_model():
-    report = assert_holds(Tree, NEVER_FOUR, up_to_depth=2)
-    assert (report.system.protocol.up_to_depth, report.check.limits.max_depth) == (2, None)
-    assert assert_holds(Tree(), NEVER_FOUR, up_to_depth=2).check.limits.max_depth == 2
 
 
 def test_one_block_that_comes_to_rest_does_not_excuse_another(monkeypatch):

@@ -95,8 +95,10 @@ def test_assert_survives_tries_them(kind, count):
         assert_survives(ThreePhaseCommit(), "agreement", **{kind: count})
 
 
-def test_a_parameter_called_cuts_keeps_its_option(everyway):
-    report = json.loads(everyway("check", "split-brain", "--cuts", 0, "--max-states", 9, "--json").stdout)
+def test_a_parameter_called_cuts_is_not_the_fault(everyway):
+    report = json.loads(
+        everyway("check", "split-brain", "--param", "cuts=0", "--max-states", 9, "--json").stdout
+    )
     assert (report["model"]["parameters"]["cuts"], report["bounds"]["faults"]["cuts"]["count"]) == (0, 0)
     with pytest.raises(UsageError, match="has a parameter 'cuts'"):
         climb(SplitBrain(), cuts=1, workers=1)

@@ -1,20 +1,15 @@
-"""A name that is both an option and a parameter of the model: which of them is set, and the warning that says so."""
+"""A name that is both an option and a parameter of the model: the option is set, and a warning says so."""
 
 import json
 import warnings
-from typing import Annotated
 
 import pytest
-import typer
 from attrs import frozen
 
 from everyway import Node, Protocol, always, check, climb, parameter, simulate
-from everyway.cli.command import command
-from everyway.cli.model_command import ModelCommand, options_of
-from everyway.cli.options import ModelOptions
-from everyway.cli.preparation import subject_of
+from everyway.cli.model_command import options_of
 from everyway.cli.program import COMMANDS, load
-from everyway.explorer.resolvers.targets import resolve_model
+from everyway.reports.frontier_wording import CHECK_OPTIONS
 from everyway.testing import assert_holds, assert_survives
 
 
@@ -47,10 +42,6 @@ def option_wins(name, parameter=None):
     return f"--{name} sets the option; for the model's parameter, write --param {parameter or name}=VALUE"
 
 
-def parameter_wins(name):
-    return f"--{name} sets the model's parameter; to make it set the option, also write --param {name}=VALUE"
-
-
 @pytest.mark.parametrize(
     ("words", "name", "value", "option", "expected"),
     [
@@ -59,7 +50,7 @@ def parameter_wins(name):
         ("--param partitions=3", "partitions", 3, 0, []),
         ("--param partitions=3 --partitions 2", "partitions", 3, 2, []),
         ("--wipes 2", "_wipes", 1, 2, [option_wins("wipes", "_wipes")]),
-        ("--copies 2", "copies", 2, None, [parameter_wins("copies")]),
+        ("--copies 2", "copies", 1, 2, [option_wins("copies")]),
         ("--copies 2 --param copies=3", "copies", 3, 2, []),
     ],
 )
@@ -78,13 +69,13 @@ def test_a_warning_says_which_was_set(everyway, words, name, value, option, expe
     [
         (
             "check --partitions 1 --quick --climb --max-work 0.1 --on 1",
-            [option_wins("partitions"), parameter_wins("quick")],
+            [option_wins("partitions"), option_wins("quick")],
         ),
         ("simulate --walks 1 --steps 2", [option_wins("steps")]),
-        ("strength --on 1 --copies 2", [parameter_wins("copies")]),
+        ("strength --on 1 --copies 2", [option_wins("copies")]),
         ("conform --role A", [option_wins("role")]),
         ("symbolic --max-seconds 30", [option_wins("max-seconds", "max_seconds")]),
-        ("timing -p local --copies 2", [parameter_wins("copies")]),
+        ("timing -p local --copies 2", [option_wins("copies")]),
         ("prove --timeout 30", [option_wins("timeout")]),
         ("prove --timeout 30 --param timeout=2", []),
     ],
@@ -107,69 +98,9 @@ def test_a_suggested_command_sets_the_parameter(everyway):
     assert last_line.endswith("Topic --param memory=shared --climb")
 
 
-@pytest.mark.parametrize(
-    ("words", "message"),
-    [
-        ("--strict yes", "option '--strict' takes no value"),
-        ("--strict=1", "option '--strict' takes no value"),
-        ("--cuts --json-like", "option '--cuts' needs a value"),
-    ],
-)
-def test_a_form_that_only_a_parameter_could_have_is_refused_without_one(everyway, words, message):
-    assert message in everyway.complaint("check", "2pc", *words.split())
-
-
-# An option that a later release adds.
-
-
-@command("future", cls=ModelCommand, more_words=True)
-def future(
-    *, context: typer.Context, model: ModelOptions, level: Annotated[int | None, typer.Option(min=1)] = None
-):
-    print(getattr(subject_of(context, model), "level", None), level)
-
-
-@frozen
-class Counted(Topic):
-    level: int = parameter(5)
-
-
-@frozen
-class Named(Topic):
-    level: str = parameter("low")
-
-
-@frozen
-class Switched(Topic):
-    level: bool = parameter(False)
-
-
-@pytest.mark.parametrize(
-    ("model", "words", "values"),
-    [
-        ("Topic", "--level 2", "None 2"),
-        ("Counted", "--level 0", "0 None"),
-        ("Counted", "--level -1", "-1 None"),
-        ("Counted", "--level 2 --param level=0", "0 2"),
-        ("Named", "--level high", "high None"),
-        ("Switched", "--level", "True None"),
-        ("Switched", "--level --steps 2", "True None"),
-        ("Switched", "--level no", "False None"),
-    ],
-)
-def test_a_new_option_yields_to_a_parameter_of_any_type(capsys, model, words, values):
-    with pytest.raises(SystemExit) as ending:
-        future.main([f"{__file__}:{model}", *words.split()], "future")
-    assert (ending.value.code, capsys.readouterr().err.splitlines()[-1]) == (0, values)
-
-
-def test_a_new_keyword_yields_to_a_parameter(caplog):
-    assert resolve_model(Counted, {"level": 2}, ["level"]) == (Counted(level=2), {})
-    assert caplog.messages == [
-        "level= sets the model's parameter; to make it set the option, pass the model as Counted(level=...)."
-    ]
-    assert resolve_model(Counted(), {"level": 2}, ["level"]) == (Counted(), {"level": 2})
-    assert resolve_model(Topic, {"level": 2}, ["level"]) == (Topic(), {"level": 2})
+def test_suggested_commands_know_all_options():
+    flags = [flag for one in load(COMMANDS["check"]).params for flag in (*one.opts, *one.secondary_opts)]
+    assert {flag[2:].replace("-", "_") for flag in flags if flag.startswith("--")} == CHECK_OPTIONS
 
 
 @pytest.mark.parametrize(
@@ -192,18 +123,10 @@ def test_a_keyword_warns_once_unless_the_model_is_constructed(function, name, ot
     ]
 
 
-@frozen
-class Promising(Topic):
-    promise: str = parameter("none")
-
-
-def test_promise_is_another_name_for_property_unless_it_is_a_parameter(everyway):
+def test_promise_is_another_name_for_property(everyway):
     for name in COMMANDS:
         options = options_of(load(COMMANDS[name]))
         assert ("--promise" in options) == ("--property" in options)
     words = ["--crashes", 1, "--json", "--promise", "agreement"]
     report = json.loads(everyway("check", "2pc", *words).stdout)
     assert [verdict["property"] for verdict in report["verdicts"]] == ["agreement"]
-    report = json.loads(everyway("check", f"{__file__}:Promising", "-p", "local", *words).stdout)
-    assert [verdict["property"] for verdict in report["verdicts"]] == ["local"]
-    assert report["model"]["parameters"]["promise"] == "agreement"

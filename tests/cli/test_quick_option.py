@@ -1,6 +1,5 @@
-"""``--quick`` asks for the automatic search and shortens it, unless the model has a parameter of that name."""
+"""``--quick`` asks for the automatic search and shortens it."""
 
-import pytest
 from attrs import frozen
 
 from everyway import Node, Protocol, always, parameter
@@ -21,16 +20,6 @@ class Club(Protocol):
         return [always(lambda world: len(world.up) < 4, name="small")]
 
 
-@frozen
-class Switched(Club):
-    quick: bool = parameter(False)
-
-
-@frozen
-class Worded(Club):
-    quick: str = parameter("never")
-
-
 def test_it_leaves_out_larger_sizes_also_when_resumed(everyway, tmp_path):
     model = f"{__file__}:Club"
     assert everyway("check", model, "--on", 1).exit_code == 1
@@ -38,26 +27,13 @@ def test_it_leaves_out_larger_sizes_also_when_resumed(everyway, tmp_path):
     assert everyway("resume", tmp_path, model).exit_code == 0
 
 
-@pytest.mark.parametrize(("model", "is_offered"), [("Club", True), ("Worded", False)])
-def test_it_is_offered_only_where_it_works(everyway, model, is_offered):
-    output = everyway("check", f"{__file__}:{model}", "--on", 1).output
+def test_it_is_offered_when_the_search_goes_on_after_the_table(everyway):
+    output = everyway("check", f"{__file__}:Club", "--on", 1).output
     assert "Now looking for" in output
-    assert ("--quick skips" in output) is is_offered
+    assert "--quick skips" in output
 
 
 def test_it_is_refused_beside_an_option_of_a_single_check(everyway):
     assert "--search is for a single check" in everyway.complaint(
         "check", "2pc", "--quick", "--search", "dfs"
     )
-
-
-@pytest.mark.parametrize(
-    ("model", "words", "scope"),
-    [
-        ("Switched", "--quick", "switched, 1 member, quick"),
-        ("Switched", "--no-quick", "switched, 1 member"),
-        ("Worded", "--quick often", "worded, 1 member, quick = often"),
-    ],
-)
-def test_a_parameter_called_quick_keeps_its_option(everyway, model, words, scope):
-    assert everyway("check", f"{__file__}:{model}", *words.split()).stdout.startswith(f"{scope}; no faults\n")

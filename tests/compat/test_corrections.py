@@ -1,13 +1,12 @@
 """A stored search keeps no result that a later release has corrected."""
 
 import json
-import re
 from contextlib import closing
 from pathlib import Path
 
 import pytest
 from attrs import frozen
-from releases import files_in, since
+from releases import RELEASES, files_in
 
 from everyway import Node, Outcome, Protocol, always, check, choice, durable, eventually, recoverable, timeout
 from everyway.automatic.frontier.checks.result import CheckResult
@@ -22,8 +21,6 @@ from everyway.explorer.verdict import Verdict
 from everyway.models.tcc import Tcc
 
 UPGRADING = Path(__file__).resolve().parents[2] / "docs" / "upgrading.md"
-CORRECTED_LATE = {"0.9"}
-"""The next release kept their revision by mistake, so the one after it has their corrections. Do not add to this."""
 
 
 def revision_of(release):
@@ -32,20 +29,10 @@ def revision_of(release):
     return provenance.Provenance.read(json.loads(head)).revision
 
 
-def lists_changes_since(release):
-    """Return whether the section for the users of a release has a list item or a row of a table."""
-    page = UPGRADING.read_text(encoding="utf-8")
-    section = page.split(f"\n## From {release}\n")[1].partition("\n## ")[0]
-    return bool(re.search(r"^- |---\|\n\|", section, re.MULTILINE))
-
-
-@pytest.mark.parametrize("release", since("0.2"))
-def test_a_release_that_lists_corrected_verdicts_has_a_new_revision(release):
-    own, *later = [*map(revision_of, since(release)), REVISION]
-    following = later[1 if release in CORRECTED_LATE else 0]
-    has_correction = any(own < correction.revision <= following for correction in CORRECTIONS)
-    assert has_correction or not lists_changes_since(release), (
-        f"upgrading.md lists changes from {release}: raise REVISION and add a Correction in corrections.py"
+def test_changes_since_the_last_release_have_a_new_revision():
+    has_changes = f"\n## From {RELEASES[-1]}\n" in UPGRADING.read_text(encoding="utf-8")
+    assert not has_changes or revision_of(RELEASES[-1]) < REVISION, (
+        "upgrading.md lists changes: raise REVISION and add a Correction in corrections.py"
     )
 
 

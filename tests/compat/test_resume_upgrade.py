@@ -7,6 +7,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from attrs import evolve
 from releases import INPUTS, RELEASES, extract, read_json, since
 
 from everyway import Limits, Outcome, check, climb
@@ -19,6 +20,7 @@ from everyway.explorer import Check
 from everyway.explorer.engines.tables.checkpoints import checkpoint
 from everyway.explorer.engines.tables.states import MemoryStore
 from everyway.explorer.provenance import provenance
+from everyway.explorer.provenance.stored_request import StoredRequest, current_words
 from everyway.models import bully
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
@@ -312,6 +314,43 @@ def test_a_journal_of_raft_keeps_its_results_without_crashes(stored):
     _, problem = recalled(folder, Check.of(raft, released))
     assert (len(keys), len(stored_keys(folder))) == (5, 3)
     assert "observers missed what an interrupted step wrote" in problem  # Raft has more states under a crash
+
+
+@pytest.mark.parametrize(
+    ("name", "words"),
+    [
+        ("removed-options", "2pc"),
+        ("renamed-variant", "acid --variant no-timeout"),
+        ("parameter-cuts", "split-brain --param cuts=1"),
+        ("parameter-only", "2pc --participants 3"),
+    ],
+)
+@pytest.mark.usefixtures("without_explanations")
+def test_a_stored_command_keeps_its_meaning(everyway, stored, name, words):
+    report = run(everyway, "resume", stored(f"0.17/{name}"))
+    assert report["statistics"]["checkpoint_error"] is None
+    assert result(report) == result(run_fresh(everyway, *words.split()))
+
+
+@pytest.mark.parametrize(
+    ("stored_words", "parameters", "words"),
+    [
+        ("2pc --engine plain --threads=4 --crashes 1", [], "2pc --crashes 1"),
+        ("2pc --engine=reference", [], "2pc --engine reference"),
+        ("saga --param retries=2 --param steps=2", ["steps"], "saga --param steps=2"),
+        ("own.py --retries 2 --threads 3", ["retries", "threads"], "own.py --retries 2 --threads 3"),
+        (
+            "own.py --copies 2 --strict --quick",
+            ["copies", "strict"],
+            "own.py --param copies=2 --param strict=yes --quick",
+        ),
+        ("own.py --copies 2 --param copies=3", ["copies"], "own.py --copies 2 --param copies=3"),
+    ],
+)
+def test_only_the_words_of_earlier_releases_are_translated(stored_words, parameters, words):
+    request = StoredRequest(stored_words.split(), ".", "", parameters, revision=15)
+    assert current_words(request) == words.split()
+    assert current_words(evolve(request, revision=16)) == stored_words.split()
 
 
 # Future upgrades.

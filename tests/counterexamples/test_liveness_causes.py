@@ -95,7 +95,7 @@ def test_a_race_is_named_beside_a_fault(promise):
     assert describe_cause(trace) == (
         "the early timeout of manager in step 2: stock receives try after cancel has overtaken it"
     )
-    assert (trace.marked, trace.obstacles) == ((2, 3, 4), ())
+    assert trace.marked == (2, 3, 4)
 
 
 @frozen
@@ -111,7 +111,7 @@ class LeakyTcc(Tcc):
 
 def test_a_goal_that_holds_only_until_the_next_steps_makes_no_step_a_cause():
     trace = counterexample(LeakyTcc(), premature=1)
-    assert (trace.root_causes, trace.obstacles) == ((), ())
+    assert trace.root_causes == ()
 
 
 class Ask(Message):

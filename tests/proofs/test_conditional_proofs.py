@@ -101,10 +101,3 @@ def test_strict_fails_on_a_conditional_proof(everyway, model):
         "proved",
         True,
     )
-
-
-@pytest.mark.parametrize("words", [["--strict"], ["--strict", "yes"], ["--strict=yes"]])
-def test_a_parameter_called_strict_keeps_its_option(everyway, model, words):
-    result = everyway("prove", model(more="strict: bool = False"), *words)
-    assert result.exit_code == 0
-    assert "strict = yes" in result.output

@@ -4,7 +4,7 @@ import math
 from dataclasses import dataclass
 
 import pytest
-from attrs import evolve, frozen
+from attrs import frozen
 from testkit.planning import keep_stages
 
 from everyway import (
@@ -25,7 +25,6 @@ from everyway import (
     durable,
     leads_to,
     on,
-    parameter,
     possible,
     recoverable,
     simulate,
@@ -221,18 +220,6 @@ def test_a_state_beyond_the_bound_is_checked_but_not_expanded(bound, highest):
 )
 def test_the_size_of_a_value_is_its_largest_number_or_length(value, size):
     assert size_of(value) == size
-
-
-def test_a_parameter_called_bound_keeps_its_keyword():
-    @frozen
-    class Capped(Orders):
-        bound: int = parameter(1)
-
-        def nodes(self):
-            return super().nodes() | {"client": evolve(self.client, limit=self.bound)}
-
-    report = check(Capped, FINE, bound=3)
-    assert (report.system.protocol.bound, report.check.bound.limits, report.is_complete) == (3, (), True)
 
 
 @frozen
