@@ -3,6 +3,7 @@
 import gc
 import os
 import signal
+import sys
 from pathlib import Path
 
 import pytest
@@ -68,3 +69,22 @@ def without_reduced_search(monkeypatch):
     monkeypatch.setattr(
         "everyway.explorer.portfolio.adapters.reduced.ReducedEngine.obstacle", lambda *_: "it is off"
     )
+
+
+@pytest.fixture(autouse=True, scope="session")
+def results_are_no_conditions():
+    """Fail if everyway's own code tests the truth of a result, which is no test for None."""
+    from everyway import Report, Verdict
+    from everyway.automatic.frontier.frontier import Frontier, Standing
+
+    def guard(self):
+        caller = sys._getframe(1)
+        is_own = caller.f_globals.get("__name__", "").startswith("everyway.")
+        assert not is_own, f"{caller.f_code.co_filename}:{caller.f_lineno} must say 'is not None'"
+        return next(test for kind, test in original.items() if isinstance(self, kind))(self)
+
+    original = {kind: kind.__bool__ for kind in (Verdict, Report, Standing, Frontier)}
+    with pytest.MonkeyPatch.context() as patch:
+        for kind in original:
+            patch.setattr(kind, "__bool__", guard)
+        yield

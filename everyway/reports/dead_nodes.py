@@ -42,7 +42,8 @@ def is_cured_by_repair(standing: Standing, found: Break) -> bool:
     """Return whether a promise is known to survive the faults of a violation if none of them lasts."""
     if not lasting_in(found) or found.combination.parameters:
         return False
-    return (standing.with_repairs or standing).budgets.holds(_with_restarts(found))
+    repaired = standing if standing.with_repairs is None else standing.with_repairs
+    return repaired.budgets.holds(_with_restarts(found))
 
 
 def fails_despite_repair(standing: Standing, found: Break) -> bool:

@@ -115,7 +115,7 @@ def _has_claim(frontier: Frontier, standing: Standing) -> bool:
         and (standing.breaks or frontier.scope_of(standing).undecided)
     ):
         return False
-    return standing.outcome is Outcome.HOLDS or bool(standing.survived)
+    return standing.holds_without_faults or bool(standing.survived)
 
 
 def _repairs(frontier: Frontier) -> list[str]:

@@ -16,6 +16,7 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditExtent, Decision, decide
 from everyway.explorer.engine import Explored
+from everyway.explorer.mistakes.slips import SLIP
 from everyway.explorer.mistakes.vacuity import UNMET_PREMISE, UNUSED_BUDGET, notices
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.verdict import Outcome
@@ -28,7 +29,8 @@ from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted
 
-from .rules import MAX_PROBE_STATES, conclude
+from .rules import conclude
+from .saw_nothing import MAX_PROBE_STATES, SAW_NOTHING
 from .single_check import findings_of
 
 MAX_STATES = 2_000
@@ -37,6 +39,8 @@ MAX_FURTHER_STATES = 50_000
 """The size of each search for something that has not happened in that one."""
 TIME_SHARE = 0.15
 """The part of the caller's time limit that each search may take."""
+_ABOUT_PROMISES = (SLIP, SAW_NOTHING)
+"""The findings that withhold a solver's pass too. The others are about the limits of these small searches."""
 
 
 def admit(
@@ -76,7 +80,8 @@ def admit(
             findings += _unmet_premise(check, promise)
     probe = evolve(check, limits=evolve(limits, max_states=MAX_PROBE_STATES))
     asked = evolve(check, properties=[promise, *others])
-    return conclude(asked, decision.verdicts, findings, doubts={}, probe=probe).findings
+    concluded = conclude(asked, decision.verdicts, findings, doubts={}, probe=probe).findings
+    return tuple(one if one.code in _ABOUT_PROMISES else evolve(one, promises=()) for one in concluded)
 
 
 def _never_happened(check: Check, first: Decision[Explored], ignored: Sequence[str]) -> list[Finding]:

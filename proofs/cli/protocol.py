@@ -161,10 +161,10 @@ def _draw(proof: ProtocolProof, path: Path, theme: Literal["light", "dark"]) -> 
     from everyway.counterexamples.drawing.theme import THEMES
     from everyway.proofs.reports.protocol_step import save_step
 
-    if found := next((result.violation for result in proof.promises if result.violation), None):
-        found.draw(path, theme=theme)
-    elif unproved := next((result for result in proof.promises if result.attempt.step), None):
-        save_step(unproved.attempt, claim_of(unproved.promise), path, THEMES[theme])
+    if violations := [result.violation for result in proof.promises if result.violation is not None]:
+        violations[0].draw(path, theme=theme)
+    elif unproved := [result for result in proof.promises if result.attempt.step]:
+        save_step(unproved[0].attempt, claim_of(unproved[0].promise), path, THEMES[theme])
     else:
         return "no diagram was saved: there is no run or step to draw."
     return f"saved {path}"

@@ -21,6 +21,7 @@ Obstacle = Literal[
     "unchecked",  # an operation that is not modelled may raise
     "audit",  # the translation differs from the real code
     "raises",  # the real code raises an exception that the translation lacks
+    "vacuous",  # the promise could not have failed
     "uncompared",  # the audit could not run a line
 ]
 

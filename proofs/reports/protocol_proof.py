@@ -156,7 +156,7 @@ def _advice_on_failure(protocol: Protocol, result: PromiseProof) -> list[str]:
     if result.attempt.has_timed_out:
         return ["Raise --timeout. If that does not help, write why the promise holds as a --hint."]
     match result.attempt.obstacle:
-        case "" | "interrupt" | "audit":
+        case "" | "interrupt" | "audit" | "vacuous":
             return []
         case "unreadable":
             return ["`everyway learn proofs` lists the Python that it reads. `everyway check` reads all."]
@@ -272,7 +272,7 @@ def _promise(protocol: Protocol, result: PromiseProof) -> dict[str, Any]:
         "reason": reason(result) if result.outcome is ProofOutcome.UNKNOWN else None,
         "failed": attempt.subject.value if attempt.action or attempt.step else None,
         "advice": advice(protocol, result),
-        "step": {"action": attempt.action or None, "values": step} if step and not found else None,
-        "faults_taken": faults_in(found) if found else None,
-        "counterexample": trace_as_json(found.trace(found.verdicts[0])) if found else None,
+        "step": {"action": attempt.action or None, "values": step} if step and found is None else None,
+        "faults_taken": None if found is None else faults_in(found),
+        "counterexample": None if found is None else trace_as_json(found.trace(found.verdicts[0])),
     }

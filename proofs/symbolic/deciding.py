@@ -16,7 +16,7 @@ from everyway.explorer.conclusion.admission import admit
 from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.invariants.machinery.property import Broken, Property
 from everyway.language import System
-from everyway.language.finding import Finding
+from everyway.language.finding import Finding, reason_against_pass
 from everyway.support.address_space import describe_lack_of_memory
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
@@ -109,6 +109,8 @@ def decide(
     facts: dict[str, Any] = {}
 
     def verdict(outcome: Outcome, **more: Any) -> SymbolicVerdict:
+        if outcome is Outcome.HOLDS and (why := reason_against_pass(prop.name, findings)):
+            outcome, more = Outcome.UNKNOWN, {"why": why}
         return SymbolicVerdict(
             prop,
             outcome,

@@ -1,12 +1,10 @@
-"""An ``assert`` of a checking call fails unless all promises hold. Elsewhere a result is true."""
+"""A result is true only if all its promises hold."""
 
 import pytest
 from attrs import frozen
 
 import everyway
 from everyway import check
-from everyway import check as verify
-from everyway.support.truth_value import TruthValueWarning
 from everyway.testing import assert_survives, assert_violated
 
 
@@ -15,50 +13,21 @@ def all_up(world):
     return all(world.is_up(node) for node in world)
 
 
-def test_a_rewritten_assert_of_the_call_fails():
-    with pytest.raises(AssertionError, match="all up"):
-        assert check("2pc", all_up, crashes=1)
-    with pytest.raises(AssertionError, match="own message"):
-        assert everyway.check("2pc", all_up, max_depth=1), "own message"
-    with pytest.raises(AssertionError):
-        assert verify("2pc", all_up, crashes=1)
-
-
 @pytest.mark.parametrize(
-    "call",
-    [
-        "check('2pc', all_up, crashes=1)",
-        "everyway.check(\n'2pc',\nall_up,\n**{'max_depth': 1}), 'own message'",
-        "everyway.simulate('2pc', all_up, crashes=1, walks=50, seed=0)",
-    ],
+    ("options", "is_true"), [({"crashes": 0}, True), ({"crashes": 1}, False), ({"max_depth": 1}, False)]
 )
-def test_a_plain_assert_of_the_call_fails(call):
-    with pytest.raises(AssertionError):
-        exec(f"for _ in range(1): assert {call}")
+def test_a_report_and_its_verdict_are_true_only_if_they_hold(options, is_true):
+    report = check("2pc", all_up, **options)
+    assert (bool(report), bool(report["all up"])) == (is_true, is_true)
 
 
-@pytest.mark.parametrize(
-    "statement",
-    [
-        "report = check('2pc', all_up, crashes=1); assert report",
-        "reports = {1: check('2pc', all_up, crashes=1)}\nassert reports.get(1)",
-        "if not check('2pc', all_up, crashes=1): raise AssertionError",
-        "assert everyway.simulate('2pc', all_up, walks=1)",
-    ],
-)
-def test_other_tests_of_truth_pass_with_a_warning(statement):
-    with pytest.warns(TruthValueWarning):
-        exec(statement)
+def test_a_frontier_and_its_standing_are_false_after_a_bug():
+    found = everyway.climb("3pc", "agreement", variant="textbook", workers=1, max_work=1)
+    assert (found.outcome.value, bool(found), bool(found["agreement"])) == ("violated", False, False)
 
 
-def test_other_rewritten_asserts_pass_with_a_warning():
-    report = check("2pc", all_up, crashes=1)
-    with pytest.warns(TruthValueWarning):
-        assert report
-    with pytest.warns(TruthValueWarning):
-        assert (check("2pc", all_up, crashes=1) or None) is not None
-    with pytest.warns(TruthValueWarning):
-        assert next(iter(report.verdicts), None)
+def test_random_walks_are_never_true():
+    assert not everyway.simulate("2pc", all_up, walks=1)
 
 
 @pytest.mark.parametrize(("model", "faults"), [("3pc", {"partitions": 1}), ("2pc", {"crashes": 1})])

@@ -1,8 +1,5 @@
 """What a pytest user writes first works, or is refused with the remedy."""
 
-import unittest
-import warnings
-
 import pytest
 from attrs import frozen
 
@@ -21,7 +18,6 @@ from everyway import (
     simulate,
 )
 from everyway.models.two_phase_commit import TwoPhaseCommit
-from everyway.support.truth_value import TruthValueWarning
 from everyway.testing import assert_holds, assert_violated
 
 pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
@@ -31,20 +27,6 @@ pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning
 def all_up(world):
     for node in world:
         assert world.is_up(node), f"{node.id} is down"
-
-
-@pytest.mark.parametrize("options", [{"crashes": 1}, {"max_depth": 1}], ids=["violated", "unknown"])
-@pytest.mark.parametrize("test", [bool, unittest.TestCase().assertTrue])
-def test_a_result_that_does_not_hold_warns_when_it_is_tested_for_truth(options, test):
-    report = check("2pc", all_up, **options)
-    for result in (report, report["all up"]):
-        with pytest.warns(TruthValueWarning, match="assert_holds"):
-            assert test(result) is not False
-
-
-def test_a_result_that_holds_is_true_without_a_warning():
-    with warnings.catch_warnings(action="error", category=TruthValueWarning):
-        assert check("2pc", all_up)
 
 
 def test_an_invariant_may_consist_of_asserts():

@@ -328,8 +328,17 @@ def test_a_journal_of_raft_keeps_its_results_without_crashes(stored):
 @pytest.mark.usefixtures("without_explanations")
 def test_a_stored_command_keeps_its_meaning(everyway, stored, name, words):
     report = run(everyway, "resume", stored(f"0.17/{name}"))
-    assert report["statistics"]["checkpoint_error"] is None
+    assert (report["statistics"]["checkpoint_error"] is None) == (name != "renamed-variant")
     assert result(report) == result(run_fresh(everyway, *words.split()))
+
+
+def test_a_journal_keeps_the_results_in_which_a_switch_has_its_default(stored):
+    folder = stored("0.17/switch-climb")
+    levels = [key["levels"] for key in stored_keys(folder)]
+    assert {level[0] for level in levels} == {0, 1}
+    _, problem = recalled(folder, Check.of(find_target("switch.py")))
+    assert problem == ""
+    assert [key["levels"] for key in stored_keys(folder)] == [level[1:] for level in levels if not level[0]]
 
 
 @pytest.mark.parametrize(

@@ -36,7 +36,7 @@ def report_of(promise, *members):
             return [Envelope(name, name, Go()) for name in self.nodes()]
 
     report = check(Given(), promise)
-    assert report.outcome is Outcome.HOLDS
+    assert report.outcome is (Outcome.UNKNOWN if report.notices else Outcome.HOLDS)
     return report
 
 

@@ -132,7 +132,7 @@ def is_one(world):
 
 UNQUALIFIED, UNMET, UNREACHED = (
     (Outcome.HOLDS, ""),
-    (Outcome.HOLDS, GOAL_UNMET),
+    (Outcome.UNKNOWN, GOAL_UNMET),
     (Outcome.UNKNOWN, GOAL_UNREACHED),
 )
 STALLED = (Outcome.UNKNOWN, "no progress while A.n grew 16 more times")

@@ -90,9 +90,9 @@ def test_a_regression_test_has_the_given_arguments():
     )
 
 
-def test_a_given_switch_is_no_axis():
+def test_a_switch_without_more_is_no_axis():
     models = [Converted(), Converted(fixed=True), Converted(fixed=False)]
-    assert ["fixed" in [axis.name for axis in axes_of(model)] for model in models] == [True, False, False]
+    assert ["fixed" in [axis.name for axis in axes_of(model)] for model in models] == [False, False, False]
 
 
 def test_a_handwritten_constructor_gets_its_own_arguments():

@@ -42,7 +42,9 @@ def unknown_promises_in_assumptions(
             owner = next((base for base in type(protocol).__mro__ if "assumes" in vars(base)), type(protocol))
             advice = did_you_mean(name, known) or f" The promises are: {', '.join(sorted(known))}."
             text = f"assume(...) names '{name}', which is no promise, so the assumption has no effect on it.{advice}"
-            yield Finding(SLIP, f"{_place(owner, name)}: {text}".removesuffix("."), rests_on=Basis.SOURCE)
+            yield Finding(
+                SLIP, f"{_place(owner, name)}: {text}".removesuffix("."), rests_on=Basis.SOURCE, promises=()
+            )
 
 
 def _names_around(method: Any) -> set[str]:

@@ -13,6 +13,7 @@ from everyway.automatic.frontier.space.axes import ANY, Axis, is_single
 from everyway.automatic.frontier.space.budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited, moved
 from everyway.explorer.check import as_system
+from everyway.explorer.mistakes.timer_order import OUTLASTS_LOSSES
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError, System
 from everyway.language.arguments import with_parameters
@@ -21,6 +22,9 @@ from .bounding import UNBOUNDED
 from .doubted import open_doubts, undoubted_passes
 from .evidence import Evidence
 from .implications import cannot_strike, is_broken, stated_level
+
+MAX_OUTLASTED_LOSSES = 12
+"""The most losses that a pass claims if it needs a timer to outlast them. No duration outlasts any number."""
 
 
 class Extent:
@@ -37,6 +41,7 @@ class Extent:
         self._checked = {config: self._reduced_budget(config) for config in evidence.reduced}
         self._checked |= {config: self._checked_budget(config) for config in evidence.complete}
         self._level = stated_level(evidence) if level is None else level
+        self._has_timer_that_outlasts_losses = evidence.coverage.has_finding(OUTLASTS_LOSSES)
         self._survivals: dict[tuple[str, Configuration], Survival] = {}
         self._decided: dict[Configuration, bool] = {}
         self._crashable: dict[Configuration, int | None] = {}
@@ -55,6 +60,8 @@ class Extent:
             held = sorted(undoubted_passes(evidence, name) & self._checked.keys())
             # Within a lower bound than the report states, a budget may be unused that would count there.
             held = [other for other in held if evidence.bounding.level(name, other) >= self._level]
+            notes = evidence.boundary_notes.get(name, {})
+            held = [other for other in held if other not in notes or not notes[other].is_partial]
             self._survivals[name, parameters] = Survival(
                 tuple(
                     self._budget_of_pass(name, other)
@@ -72,6 +79,10 @@ class Extent:
     def _budget_of_pass(self, name: str, config: Configuration) -> CheckedBudget:
         """Return the faults that a pass covers. One that is unused within its bound may do harm beyond it."""
         evidence, checked = self._evidence, self._checked[config]
+        if self._has_timer_that_outlasts_losses and not checked.covers(
+            {"premature": ANY}, restarts_repair=False
+        ):
+            checked = checked.with_at_most("losses", MAX_OUTLASTED_LOSSES)
         if evidence.bounding.level(name, config) == UNBOUNDED:
             return checked
         failing = [*evidence.violations[name], *open_doubts(evidence, name)]

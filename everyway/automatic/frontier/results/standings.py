@@ -206,9 +206,8 @@ def conclude_standings(
     for standing, verdict in zip(standings, conclusion.verdicts, strict=True):
         run = _unconfirmed(evidence, verdict) if verdict.unconfirmed else _starved_timer(evidence, standing)
         waits = max(standing.waits, verdict.waits, Waits.ENDED if run is None else run.verdict.waits)
-        concluded.append(
-            evolve(standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=run, waits=waits)
-        )
+        updated = evolve(standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=run, waits=waits)
+        concluded.append(evolve(updated, is_withheld=verdict.undecided_by is UndecidedBy.FINDING))
     return tuple(concluded), conclusion.findings
 
 

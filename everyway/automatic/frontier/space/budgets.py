@@ -33,6 +33,13 @@ class CheckedBudget:
     unlimited: frozenset[str] = frozenset()
     """The kinds for which a larger budget gives the same runs, because no run needs more."""
 
+    def with_at_most(self, kind: str, most: int) -> CheckedBudget:
+        """Return these budgets with a number in place of "any" for one kind of fault."""
+        if self.counts.get(kind, 0) < ANY:
+            return self
+        occurred = {**self.occurred, kind: min(most, self.occurred.get(kind, 0))}
+        return CheckedBudget({**self.counts, kind: most}, occurred, self.unlimited - {kind})
+
     def covers(self, wanted: Counts, *, restarts_repair: bool) -> bool:
         """Return whether a property that holds here also holds under other budgets."""
         crashes, restarts = wanted.get("crashes", 0), self.counts.get("restarts", 0)
