@@ -15,6 +15,7 @@ from functools import cached_property, partial
 
 from attrs import evolve
 
+from everyway.answer.record import is_safety
 from everyway.explorer import Check, Outcome, Statistics, Verdict
 from everyway.explorer.conclusion.fewer_faults import replay_violation, smaller_budgets, try_faults
 from everyway.explorer.control.deadline import try_until
@@ -27,7 +28,7 @@ from everyway.language.semantics.bound import NO_BOUND
 from everyway.support.errors import ModelError
 
 from .growth_trial import GrowthNote, TrialOfGrowth, describe_possible_end
-from .report import Report, is_safety
+from .report import Report
 
 WORK_SHARE = 0.2
 """A search with fewer faults starts only if its limit, with the work of the earlier ones, fits into this share of the

@@ -136,7 +136,7 @@ def judge(asked: Exercise, path: Path) -> Grade:
     Raises ``UsageError`` if the file cannot be run, or if more than the gap was changed.
     """
     from everyway.cli.parameters import faults
-    from everyway.cli.target import find_target
+    from everyway.explorer.resolvers.targets import find_target
 
     changed = list(_changed(asked.text, path))
     if changed:

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 import typer
 
-from everyway.api.report import Report, run_of_verdict, run_to_show, verdict_to_show
+from everyway.answer.answer import answer_of
+from everyway.answer.record import CheckRecord
 from everyway.explorer import Check, Outcome, Statistics
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import UsageError
@@ -65,7 +66,7 @@ def validate_page_paths(pages: Sequence[Path]) -> None:
             )
 
 
-def save_page(report: Report, pages: Sequence[Path], words: Sequence[str], *, silent: bool) -> None:
+def save_page(report: CheckRecord, pages: Sequence[Path], words: Sequence[str], *, silent: bool) -> None:
     """Save the run page. ``words`` are the command's arguments."""
     from everyway.api.views.run_page import run_page
 
@@ -88,35 +89,33 @@ def save_as_page(
             typer.echo(printable(f"saved {page}: open it in a browser"), file=results())
 
 
-def save_test(report: Report, paths: Sequence[Path], *, silent: bool) -> None:
+def save_test(report: CheckRecord, paths: Sequence[Path], *, silent: bool) -> None:
     """Write the shortest counterexample, or else a stall, as a test."""
     if not paths:
         return
     from everyway.api.views.regression import as_test
 
-    verdict = verdict_to_show(report)
-    is_violation = verdict is not None and verdict.path is not None and verdict.outcome is Outcome.VIOLATED
-    if not is_violation:
-        verdict = next((one for one in report.verdicts if one.has_stalled), None)
-    trace = None if verdict is None else run_of_verdict(report, verdict)
-    if verdict is None or trace is None:
+    cases = answer_of(report).cases
+    violations = [one for one in cases[:1] if one.verdict.path and one.verdict.outcome is Outcome.VIOLATED]
+    case = next(iter([*violations, *(one for one in cases if one.verdict.has_stalled)]), None)
+    if case is None:
         reason = "no counterexample was found."
         if any(one.unconfirmed for one in report.verdicts):
             reason = "the run is no proof of a bug. Use assert_holds, which fails until the promise holds."
         typer.echo(f"no test to write: {reason}", err=True)
         return
     for path in paths:
-        write_python(path, as_test(report, verdict, trace, folder=path.parent))
+        write_python(path, as_test(report, case.verdict, case.trace, folder=path.parent))
         if not silent:
-            line = f"saved {path}: it fails until '{claim_of(verdict.property)}' holds"
+            line = f"saved {path}: it fails until '{claim_of(case.verdict.property)}' holds"
             typer.echo(printable(line), file=results())
 
 
-def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> None:
+def save_pictures(report: CheckRecord, options: PictureOptions, *, silent: bool) -> None:
     """Save the pictures of the run that stands for a check."""
     if not (options.diagram or options.graph):
         return
-    trace = run_to_show(report, with_way_out=bool(options.graph))
+    trace = answer_of(report).pictured_run(with_way_out=bool(options.graph))
     for line in save_trace_pictures(report.check, trace, options, report.statistics):
         if not silent:
             typer.echo(printable(line), file=results())

@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import asdict
 
-from everyway.api.frontier import run_of, trace_of
-from everyway.api.shown_breaks import break_to_show
+from everyway.answer.answer import answer_of
+from everyway.answer.case import case_of
+from everyway.answer.shown_breaks import break_to_show
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, WiderBound
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.mutation.strength import MutantResult, Strength
@@ -17,7 +18,6 @@ from everyway.language import Budget
 from .check_json import as_json as report_as_json
 from .check_json import trace_as_json
 from .exit_codes import exit_code_of
-from .follow_up import FollowUp
 from .frontier_table import Cell, cell, columns
 from .frontier_wording import LineKind
 
@@ -76,8 +76,8 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "states": frontier.states,
         "seconds": round(frontier.seconds, 3),
         "notices": list(frontier.notices),
-        "assumptions": FollowUp(frontier).assumptions(),
-        "advice": FollowUp(frontier).advice(),
+        "assumptions": answer_of(frontier).assumptions(),
+        "advice": answer_of(frontier).advice(),
         "promise_scope": frontier.check.promise_scope,
         "overall_findings": [asdict(finding) for finding in frontier.findings],
         "cannot_occur": dict(frontier.impossible),
@@ -91,7 +91,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
 
 def _shown(frontier: Frontier) -> dict[str, Any] | None:
     found = break_to_show(frontier)
-    if found is None or (trace := run_of(found)) is None:
+    if found is None or (trace := case_of(found).run()) is None:
         return None
     return {"property": found.verdict.property.name, "mark": trace.mark, **_combination(found.combination)}
 
@@ -130,7 +130,7 @@ def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
     is_possible = standing.property.kind is PropertyKind.POSSIBLE
     cells = {} if is_possible else {kind: cell(standing, kind) for kind in columns(frontier)}
     number, kinds = standing.any_of
-    unconfirmed = None if standing.unconfirmed is None else trace_of(standing.unconfirmed)
+    unconfirmed = None if standing.unconfirmed is None else case_of(standing.unconfirmed).counterexample()
     return {
         "property": standing.property.name,
         "kind": standing.property.kind.value,
@@ -173,7 +173,7 @@ def _limits(combination: Combination) -> dict[str, int | str]:
 
 
 def _break(found: Break) -> dict[str, Any]:
-    trace = trace_of(found)
+    trace = case_of(found).counterexample()
     return {
         **_combination(found.combination),
         "is_mistake": found.is_mistake,

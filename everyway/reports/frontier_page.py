@@ -8,8 +8,10 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from everyway.api.frontier import report_of, run_of
-from everyway.api.shown_breaks import breaks_despite_repairs, breaks_to_show, is_confirmed
+from everyway.answer.advice import recovery_lines
+from everyway.answer.case import case_of
+from everyway.answer.shown_breaks import breaks_despite_repairs, breaks_to_show, is_confirmed
+from everyway.api.views.captions import short_subject
 from everyway.api.views.run_page import page_data
 from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 from everyway.counterexamples.drawing.canvas import escaped
@@ -23,9 +25,9 @@ from everyway.support.naming import counted
 from .frontier_scope import scope_sections
 from .frontier_table import cell, columns, footnotes, heading, legend, row_mark, rows, title
 from .frontier_verdict import describe_outcome
-from .frontier_wording import LineKind, cause, describe_standing, recovery_lines, undecided_faults
+from .frontier_wording import LineKind, cause, describe_standing, undecided_faults
 from .scope import describe_heading
-from .wording import KNOWN_LIMIT_MARK, short_subject
+from .wording import KNOWN_LIMIT_MARK
 
 _CLASSES = {
     LineKind.PLAIN: "",
@@ -72,13 +74,13 @@ def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) 
         distinct.setdefault((found.verdict.property.name, str(found.combination), steps), found)
     first = breaks[0]
     diagrams = [_diagram(found, must_abort, is_open=found is first) for found in distinct.values()]
-    is_drawable = not frontier.is_interrupted and run_of(first, must_abort) is not None
+    is_drawable = not frontier.is_interrupted and case_of(first).run(must_abort) is not None
     page = try_until(math.inf, partial(_run_page, first), must_abort) if is_drawable else None
     return Runs("", diagrams) if page is None else Runs(page, diagrams[1:])
 
 
 def _run_page(found: Break) -> str:
-    data, _ = page_data(report_of(found))
+    data, _ = page_data(case_of(found).record)
     if not found.is_mistake:
         data["tabs"][data["chosen"]]["mark"] = KNOWN_LIMIT_MARK
     return page_body(data)
@@ -171,7 +173,7 @@ def _caveats(frontier: Frontier) -> Iterator[str]:
 
 def _diagram(found: Break, must_abort: Callable[[], bool] | None, *, is_open: bool = False) -> str:
     """Return a line on a run, which unfolds to its diagram if there is time to draw that."""
-    trace = run_of(found, must_abort)
+    trace = case_of(found).run(must_abort)
     if is_confirmed(found):
         result = f"{'' if found.is_mistake else 'known limit: '}broken {cause(found)}"
     else:

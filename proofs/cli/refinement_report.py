@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from everyway.answer.answer import answer_of
 from everyway.api.report import Report
 from everyway.cli.check_summary import printing_report
 from everyway.cli.options import FormatOptions, ReportOptions
@@ -14,7 +15,6 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import RefinementResult
 from everyway.proofs.reports.refinement_json import refinement_as_json
 from everyway.reports.check_json import as_json
-from everyway.reports.follow_up import FollowUp
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -53,7 +53,7 @@ def print_refinement(
     out = console(ascii_only=output.ascii)
     options = ReportOptions(ascii=output.ascii, quiet=True)
     with printing_report(
-        report, options, advice={"theory": describe_size(comparison), "next": FollowUp(report).advice()}
+        report, options, advice={"theory": describe_size(comparison), "next": answer_of(report).advice()}
     ):
         if not quiet:
             draw_first(report, out)

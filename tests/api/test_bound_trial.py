@@ -11,9 +11,9 @@ from attrs import frozen
 from typer.testing import CliRunner
 
 import everyway as ew
+from everyway.answer.answer import answer_of
 from everyway.cli.program import app
 from everyway.explorer.safeguards.stalls.persistence import CounterRun
-from everyway.reports.follow_up import FollowUp
 from everyway.testing import CounterexampleFound, assert_holds, assert_kept, assert_survives, assert_violated
 
 pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
@@ -241,7 +241,7 @@ def test_an_expected_stall_need_not_outlast_a_large_number(early_end, monkeypatc
     report = assert_violated(Retry(most=-3_600_000), "finishes", losses=1, accept_stall=True, **limit)
     assert "may never end" not in caplog.text
     expected = "raise --max-states" if limit else "give a limit such as --max-states 100M"
-    assert f"If the counter has an end, {expected} to search on" in FollowUp(report).advice()[0]
+    assert f"If the counter has an end, {expected} to search on" in answer_of(report).advice()[0]
 
 
 @pytest.mark.slow

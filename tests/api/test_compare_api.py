@@ -7,7 +7,7 @@ import math
 from attrs import frozen
 
 from everyway import Message, Node, NodeId, Protocol, Steps, World, always, choice, compare, durable, on
-from everyway.api.compare import Divergence
+from everyway.counterexamples.trace import Divergence
 from everyway.reports.frontier_json import comparison_as_json
 
 
@@ -91,6 +91,6 @@ def test_a_work_budget_ends_both_searches() -> None:
 
 
 def test_a_work_budget_also_limits_the_check_of_the_other_protocol(monkeypatch) -> None:
-    monkeypatch.setattr("everyway.api.explanation.STATES_PER_WORK", 2)
+    monkeypatch.setattr("everyway.answer.explanation.STATES_PER_WORK", 2)
     found = compare(Transfer, TrustingTransfer, within=math.inf, max_work=0.5, workers=1)
     assert (found.differences, found.broken_in_one) == ((), ("no money from nowhere",))

@@ -26,7 +26,7 @@ from everyway import (
     simulate,
     timeout,
 )
-from everyway.api.frontier import explanation_of, trace_of
+from everyway.answer.case import case_of
 from everyway.cli.options import TimeOptions
 from everyway.cli.time_bounds import timing_of
 from everyway.testing import CounterexampleFound, assert_holds, assert_kept, assert_survives
@@ -136,8 +136,8 @@ def test_the_automatic_search_keeps_to_the_bounds():
 def test_its_counterexample_has_times_and_the_default_parameters(model):
     (bug,) = search(model, stop_at_bug=True).mistakes
     assert bug.combination.describe() == "no faults"
-    assert float(trace_of(bug).steps[-1].time) == 0.015
-    assert explanation_of(bug).ways_out is None
+    assert float(case_of(bug).counterexample().steps[-1].time) == 0.015
+    assert case_of(bug).explanation.ways_out is None
 
 
 def test_the_assertions_keep_to_the_bounds():

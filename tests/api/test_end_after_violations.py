@@ -6,7 +6,7 @@ import pytest
 from attrs import frozen
 
 import everyway as ew
-from everyway.reports.follow_up import FollowUp
+from everyway.answer.answer import answer_of
 from everyway.reports.wording import describe_limits
 
 
@@ -53,7 +53,7 @@ def test_an_open_goal_does_not_keep_the_search_going(little_work, kind, options)
     report = ew.check(Tower, [kind(runs), UNREACHED], max_seconds=40, **options)
     assert [verdict.outcome.value for verdict in report.verdicts] == ["violated", "unknown"]
     assert report.stopped_by == "decided"
-    assert [*describe_limits(report), *FollowUp(report).advice()] == [
+    assert [*describe_limits(report), *answer_of(report).advice()] == [
         f"not the whole space: stopped at {report.statistics.states} states, because a violation had been found",
         "to search on, give --max-states, such as 100M",
     ]

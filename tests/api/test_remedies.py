@@ -37,8 +37,7 @@ from everyway import (
     suspect,
     timeout,
 )
-from everyway.api import remedies
-from everyway.api.report import run_to_show, with_worst_run
+from everyway.answer import remedies
 from everyway.models import raft
 from everyway.reports.check_json import as_json
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
@@ -169,7 +168,7 @@ def test_only_a_failed_assertion_pays_for_the_remedy():
 
 def test_a_pass_draws_the_run_that_takes_longest():
     report = check(raft.Staggered(), "elected-in-time", crashes=1)
-    trace = run_to_show(with_worst_run(report))
+    trace = answer_of(report).for_pictures().pictured_run()
     assert (trace.property, trace.times[-1]) == (
         "elected in time takes 660 ms at worst",
         report.verdicts[0].worst_case.seconds,
@@ -182,7 +181,7 @@ def test_a_wait_that_never_begins_has_no_length():
     in_time = leads_to(lambda world: not world.is_up("A"), lambda world: world["B"].leads, within="9s")
     report = check(HEARTBEAT, in_time, deadlock=False)
     assert str(report.verdicts[0].worst_case) == "no run has to wait for it"
-    assert with_worst_run(report) is report
+    assert answer_of(report).for_pictures().result is report
 
 
 @frozen

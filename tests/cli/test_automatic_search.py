@@ -16,8 +16,8 @@ from testkit import transfer as accounts
 from testkit.planning import replace_stage
 
 from everyway import Node, Protocol, always, climb, never
+from everyway.answer.frontier_commands import further_commands
 from everyway.cli.terminal import results
-from everyway.reports.frontier_wording import commands
 
 
 @pytest.fixture
@@ -274,10 +274,14 @@ class Idle(Protocol):
 
 def test_suggested_commands_keep_the_network_and_the_timeouts():
     found = climb(Idle(), within=60, workers=1, network="fifo", timeouts="early")
-    assert list(commands(found, ["idle.py"])) == ["everyway strength idle.py --network fifo --timeouts early"]
+    assert list(further_commands(found, ["idle.py"])) == [
+        "everyway strength idle.py --network fifo --timeouts early"
+    ]
     found = climb(Idle(), within=60, workers=1, fairness="none")
-    assert list(commands(found, ["idle.py"])) == ["everyway strength idle.py --fairness none"]
-    assert list(commands(climb(Idle(), within=60, workers=1), ["idle.py"])) == ["everyway strength idle.py"]
+    assert list(further_commands(found, ["idle.py"])) == ["everyway strength idle.py --fairness none"]
+    assert list(further_commands(climb(Idle(), within=60, workers=1), ["idle.py"])) == [
+        "everyway strength idle.py"
+    ]
 
 
 RETRIED_INCREMENT = """

@@ -17,10 +17,10 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.api.shown_breaks import break_to_show
+from everyway.answer.shown_breaks import break_to_show
+from everyway.api.recheck import recheck_command
 from everyway.automatic.frontier.frontier import Combination
 from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.frontier_wording import recheck_command
 
 
 class Charge(Message): ...

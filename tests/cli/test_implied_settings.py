@@ -5,8 +5,8 @@ import json
 import pytest
 
 from everyway import Fairness, check
+from everyway.answer.arguments import format_fairness
 from everyway.models.cap_register import AnswerAnyway, linearizable
-from everyway.reports.wording import format_fairness
 
 ORDER = """
 from attrs import frozen

@@ -7,9 +7,9 @@ import pytest
 from attrs import frozen
 
 from everyway import Node, Protocol, always, check, climb, parameter, simulate
+from everyway.answer.arguments import CHECK_OPTIONS
 from everyway.cli.model_command import options_of
 from everyway.cli.program import COMMANDS, load
-from everyway.reports.frontier_wording import CHECK_OPTIONS
 from everyway.testing import assert_holds, assert_survives
 
 

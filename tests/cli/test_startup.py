@@ -19,7 +19,7 @@ NEVER_NEEDED = (
     "multiprocessing",
     "numpy.ma",
     "numpy.random",
-    "everyway.api.explanation",
+    "everyway.answer.explanation",
     "everyway.api.simulate",
     "everyway.automatic.frontier.climb",
     "everyway.automatic.frontier.space",

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from everyway import climb
-from everyway.api.views.unreached import describe_unreached_in
+from everyway.answer.answer import answer_of
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds, load_module
 
 DRAFT = """\
@@ -323,6 +323,6 @@ def test_the_automatic_search_names_only_the_steps_that_no_single_fault_runs(tmp
     draft = load_module(tmp_path / "draft.py")
     positive = draft.always(lambda world: world["lock"].token > 0)
     frontier = climb(draft.Locking(), positive, max_work=1, workers=1)
-    assert describe_unreached_in(frontier) == [
+    assert answer_of(frontier).unreached.describe() == [
         "the step at draft.py:39, at this size with one fault at a time"
     ]

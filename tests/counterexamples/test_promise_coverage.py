@@ -20,7 +20,7 @@ from everyway import (
     durable,
     every_step,
 )
-from everyway.api.views.unreached import describe_unreached, describe_unreached_in, unreached_lines
+from everyway.answer.answer import answer_of
 from everyway.counterexamples.conditions import promise_coverage
 from everyway.reports.brief_json import report_in_brief
 from everyway.testing import assert_holds, assert_survives
@@ -90,8 +90,8 @@ def line_of(rule, offset):
     [(statement, 2), (early_return, 1), (implication, 1), (filtered, 1), (counted, 1), (offenders, 1)],
 )
 def test_only_a_misspelt_premise_leaves_a_condition_unevaluated(rule, offset):
-    assert describe_unreached(check(Job(), promise(rule, "Done"))) == [line_of(rule, offset)]
-    assert describe_unreached(check(Job(), promise(rule, "done"))) == []
+    assert answer_of(check(Job(), promise(rule, "Done"))).unreached.describe() == [line_of(rule, offset)]
+    assert answer_of(check(Job(), promise(rule, "done"))).unreached.describe() == []
 
 
 def test_the_brief_report_has_the_line_too():
@@ -104,7 +104,7 @@ def test_a_promise_on_steps_is_covered_after_its_premise_is_first_met():
         lambda before, action, after: statement(after["worker"], "Done"),
         when=lambda before, action, after: after["worker"].rows == 15,
     )
-    assert describe_unreached(check(Job(), last_step)) == [line_of(statement, 2)]
+    assert answer_of(check(Job(), last_step)).unreached.describe() == [line_of(statement, 2)]
 
 
 def test_a_promise_on_shared_variables_is_covered():
@@ -117,7 +117,7 @@ def test_a_promise_on_shared_variables_is_covered():
             now.state = "done"
 
     report = check(SharedJob(), always(lambda now: statement(now, "Done")))
-    assert [one.line for one in unreached_lines(report)] == [statement.__code__.co_firstlineno + 2]
+    assert [one.line for one in answer_of(report).unreached.conditions] == [statement.__code__.co_firstlineno + 2]
 
 
 @pytest.mark.parametrize(("max_states", "searched_states"), [(5, 5), (100, 17)])
@@ -131,7 +131,7 @@ def test_nothing_is_named_unless_all_states_were_visited_again(max_states, searc
 def test_the_automatic_search_names_only_the_conditions_that_no_single_fault_reaches():
     after_crash = always(lambda world: world.is_up("worker") or world["worker"].rows <= 15)
     frontier = climb(Job(), [promise(statement, "Done"), after_crash], max_work=1, workers=1)
-    assert describe_unreached_in(frontier) == [
+    assert answer_of(frontier).unreached.describe() == [
         f"{line_of(statement, 2)}, at this size with one fault at a time"
     ]
 

@@ -4,7 +4,7 @@ import pytest
 from testkit.automata import Automata, Automaton, awaiting
 
 from everyway import always, check, climb, eventually
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
 
 NOTE = "This step resets the timeout expire, which never fires."
 BEATS = Automaton(((0, "choice", 0, "B!x"),))
@@ -44,4 +44,4 @@ def test_it_is_named_after_a_point_of_no_return():
 def test_the_automatic_search_names_it_beside_a_safety_promise():
     design = Automata((BEATS, awaiting("A", (0, "x", 0), (0, "timeout", 2))))
     found = climb(design, [ARRIVES, always(lambda world: True, name="true")], workers=1, max_work=0.5)
-    assert marked(trace_of(found.mistakes[0])) == ["receive"]
+    assert marked(case_of(found.mistakes[0]).counterexample()) == ["receive"]

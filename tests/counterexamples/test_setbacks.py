@@ -24,7 +24,7 @@ from everyway import (
     recoverable,
     timeout,
 )
-from everyway.api.traces import _find_round, trace_for
+from everyway.answer.traces import _find_round, trace_for
 from everyway.counterexamples.causes import prospects
 from everyway.counterexamples.drawing.annotations import frame_of, step_notes
 from everyway.counterexamples.drawing.mermaid import to_mermaid

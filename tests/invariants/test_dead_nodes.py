@@ -17,8 +17,8 @@ from everyway import (
     on,
     recoverable,
 )
+from everyway.answer.dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 from everyway.invariants import atomic_commit
-from everyway.reports.dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 
 pytestmark = pytest.mark.slow
 

@@ -5,9 +5,9 @@ import shutil
 import pytest
 from typer.testing import CliRunner
 
+from everyway.answer.wrong_variants import NO_FAULTS, OPTIONS, describe_missed_bug, options_showing_bug
 from everyway.cli.program import app
 from everyway.models import paxos, saga
-from everyway.reports.wrong_variants import NO_FAULTS, OPTIONS, describe_missed_bug, options_showing_bug
 from everyway.support.catalogue import PLACES, model
 from everyway.testing import load_module
 

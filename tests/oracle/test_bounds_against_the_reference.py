@@ -25,7 +25,7 @@ from everyway import (
     recoverable,
     timeout,
 )
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
 from everyway.automatic.frontier.planning.stages import samples
 from everyway.automatic.frontier.planning.task_builder import TaskBuilder
 from everyway.automatic.frontier.space.budgets import only
@@ -157,7 +157,7 @@ def test_the_automatic_search_claims_only_what_holds_within_its_bound(seed):
     found = climb(model, "safe", timeouts="early", quick=True, within=math.inf, max_work=3, workers=1)
     for bug in found["safe"].breaks:
         assert not bug.check.bound
-        assert trace_of(bug).is_violation
+        assert case_of(bug).counterexample().is_violation
     limit = dict(found.bound.limits).get("Counter.count", math.inf)
     for kind in ("losses", "duplicates", "crashes"):
         if found["safe"].most_survived(kind):

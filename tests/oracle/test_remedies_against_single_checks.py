@@ -12,7 +12,7 @@ from testkit.random_timed_cases import random_case, random_extended_case
 from testkit.timed_cases import Bounds
 
 from everyway import Limits, Outcome, check
-from everyway.api import remedies
+from everyway.answer import remedies
 from everyway.language.time.rules import Rule
 
 

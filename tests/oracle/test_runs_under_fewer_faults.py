@@ -5,7 +5,7 @@ from testkit.generated_systems import Case, cases
 from testkit.random_cases import tried
 
 from everyway import Limits, Outcome, always, always_eventually, every_step, recoverable
-from everyway.api.traces import trace_for
+from everyway.answer.traces import trace_for
 from everyway.explorer import Check, explore
 from everyway.explorer.conclusion.fewer_faults import smaller_budgets, try_faults
 from everyway.invariants import no_deadlock

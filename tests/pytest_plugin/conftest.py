@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-import everyway.api.explanation
+import everyway.answer.explanation
 import everyway.counterexamples.drawing.svg
 
 # Import these once here, because each in-process run unloads the modules that it imported.

@@ -24,14 +24,14 @@ from everyway import (
     recoverable,
     timeout,
 )
+from everyway.answer.answer import answer_of
+from everyway.api.recheck import recheck_command
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.cli.program import app
 from everyway.explorer.control.bottleneck import Bottleneck
 from everyway.explorer.safeguards.stalls import examination, long_partitions
 from everyway.reports.brief_json import report_in_brief
-from everyway.reports.follow_up import FollowUp
-from everyway.reports.frontier_wording import recheck_command
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
 
@@ -223,7 +223,7 @@ def test_the_advice_on_memory_names_the_checkpoint_only_if_a_link_has_many_value
     report = evolve(check(Once(), losses=0, max_states=2), stopped_by="max_memory")
     report.statistics.is_saved = is_saved
     report.statistics.bottleneck = Bottleneck("a part", 5_000, (), "", is_link=is_link)
-    assert any("--checkpoint" in line for line in FollowUp(report).advice()) == (is_saved and is_link)
+    assert any("--checkpoint" in line for line in answer_of(report).advice()) == (is_saved and is_link)
 
 
 class Beat(Message): ...
@@ -248,7 +248,7 @@ class Beating(Repaired):
 
 def test_a_stall_beside_a_heartbeat_has_one_round_and_the_same_marks_in_brief():
     report = check(Beating(), crashes=0, **BOUND)
-    trace = FollowUp(report).run()
+    trace = answer_of(report).run()
     assert (trace.round.first, trace.round.last, trace.all_marked) == (1, 2, [2])
     assert trace.summary.startswith("2 steps")
     assert report_in_brief(report, [])["stall"]["what_broke_it"][-1] == "step 2: This message has no effect."
@@ -277,7 +277,7 @@ def test_the_command_that_tests_a_fix_allows_the_advised_restart(kind, command):
             return [kind(lambda world: world["worker"].done, name="ends")]
 
     found = climb(Job(), quick=True, max_work=0.5, workers=1)
-    assert FollowUp(found).advice()[-1] == 'fairness = Fairness(restarts="weak")'
+    assert answer_of(found).advice()[-1] == 'fairness = Fairness(restarts="weak")'
     assert recheck_command(found, ["job"], "the same search", math.inf) == command
     assert check(Job(), crashes=1, restarts=1).outcome.value == (
         "violated" if kind is eventually else "holds"

@@ -22,8 +22,8 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.reports.dead_nodes import advise_on_repairs
-from everyway.reports.follow_up import FollowUp
+from everyway.answer.answer import answer_of
+from everyway.answer.dead_nodes import advise_on_repairs
 from everyway.reports.frontier_json import as_json, exit_code
 from everyway.reports.frontier_scope import scope_sections
 from everyway.reports.frontier_table import cell, columns, footnotes
@@ -257,7 +257,7 @@ def test_a_bug_that_needs_an_endless_counter_says_so():
             return [never(lambda world: world["job"].has_given_up, name="gives up")]
 
     found = search(Import(), bound="job.rows=3")
-    assert (describe_outcome(found), FollowUp(found).advice()) == (
+    assert (describe_outcome(found), answer_of(found).advice()) == (
         'Bug found: "never gives up" is broken without faults, provided that the counter has no end.',
         ["if the counter has an end, check with only --max-states 100M"],
     )

@@ -23,11 +23,12 @@ from everyway import (
     parameter,
     timeout,
 )
+from everyway.answer.frontier_commands import deciding_commands
 from everyway.automatic.frontier.knowledge.bounding import Bounding
 from everyway.automatic.frontier.results import undecided
 from everyway.explorer.growth.parts import GrowingPart, Growth, MessageCount, steadily_growing
 from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.frontier_wording import deciding_commands, undecided_faults
+from everyway.reports.frontier_wording import undecided_faults
 
 FINE = always(lambda world: world["A"].count >= 0, name="fine")
 

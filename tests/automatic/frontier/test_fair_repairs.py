@@ -30,19 +30,19 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.api import explanation, repairs
+from everyway.answer.dead_nodes import advise_on_repairs
+from everyway.answer.frontier_commands import further_commands
+from everyway.answer.repair_advice import describe_results_with_repairs
+from everyway.answer import repairs
 from everyway.automatic.frontier.checks import tasks
 from everyway.automatic.frontier.frontier import Ending
 from everyway.cli.frontier_summary import summarize_standings
 from everyway.cli.program import app
 from everyway.invariants import atomic_commit
 from everyway.invariants.atomic_commit import Decision, Vote
-from everyway.reports.dead_nodes import advise_on_repairs
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, footnotes
 from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.frontier_wording import commands
-from everyway.reports.repair_wording import describe_results_with_repairs
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
 pytestmark = pytest.mark.slow
@@ -304,7 +304,7 @@ def test_compare_tells_a_design_that_recovers_from_one_that_does_not(kind):
 
 
 def test_the_first_suggested_command_shows_the_run_with_a_restart():
-    command = next(commands(search_once(Limited), [f"{__file__}:Limited"]))
+    command = next(further_commands(search_once(Limited), [f"{__file__}:Limited"]))
     result = CliRunner().invoke(app, shlex.split(command)[1:])
     assert (result.exit_code, "P restarts" in result.stdout) == (1, True)
 

@@ -19,9 +19,10 @@ from everyway import (
     on,
     possible,
 )
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
+from everyway.answer.frontier_commands import deciding_commands
 from everyway.reports.frontier_table import cell
-from everyway.reports.frontier_wording import deciding_commands, describe_standing, skipped_searches
+from everyway.reports.frontier_wording import describe_standing, skipped_searches
 
 
 class Ping(Message): ...
@@ -61,7 +62,7 @@ def search(promise, assumed, **budgets):
 
 
 def breaks(found):
-    assert all(trace_of(one) for one in found.all_breaks)
+    assert all(case_of(one).counterexample() for one in found.all_breaks)
     return [(one.combination.describe(), one.is_mistake) for one in found.all_breaks]
 
 

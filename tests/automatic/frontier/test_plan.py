@@ -25,13 +25,14 @@ from everyway import (
     restart,
     timeout,
 )
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
+from everyway.answer.frontier_commands import deciding_commands
 from everyway.automatic.frontier.planning import requests
 from everyway.automatic.frontier.results.standings import combination
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.frontier_wording import deciding_commands, describe_standing
+from everyway.reports.frontier_wording import describe_standing
 
 
 def search(model, *properties, max_work=5, **options):
@@ -166,7 +167,10 @@ class Restarting(Protocol):
 def test_a_violation_under_unlimited_faults_is_reported_with_the_fewest():
     found = search(Restarting(), always(lambda world: world["N"].starts < 5, name="few"))
     (bug,) = found.mistakes
-    assert (bug.combination.describe(), len(trace_of(bug).steps)) == ("5 crashes with restart", 10)
+    assert (bug.combination.describe(), len(case_of(bug).counterexample().steps)) == (
+        "5 crashes with restart",
+        10,
+    )
     assert cells(found, "few") == {"crashes": "any", "restarts": {"broken_by": 5}}
 
 

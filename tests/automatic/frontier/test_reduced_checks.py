@@ -22,7 +22,7 @@ from everyway import (
     parameter,
     timeout,
 )
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
 from everyway.automatic.frontier.frontier import Size
 from everyway.automatic.frontier.planning import plan, requests
 from everyway.automatic.frontier.space.axes import ANY
@@ -130,7 +130,10 @@ class Stream(Protocol):
 def test_a_bug_that_needs_a_fault_and_a_size_beyond_the_samples_is_found():
     confused = never(lambda world: world["sink"].is_confused, name="confused")
     (bug,) = search(Stream(), confused, max_work=20, stop_at_bug=True).mistakes
-    assert (bug.combination.describe(), len(trace_of(bug).steps)) == ("1 duplicate (items = 5)", 12)
+    assert (bug.combination.describe(), len(case_of(bug).counterexample().steps)) == (
+        "1 duplicate (items = 5)",
+        12,
+    )
 
 
 @frozen

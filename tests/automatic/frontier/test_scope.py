@@ -25,7 +25,7 @@ from everyway import (
     restart,
     timeout,
 )
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
 from everyway.automatic.frontier.checks import tasks
 from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
 from everyway.cli.frontier_summary import printing_frontier
@@ -183,7 +183,7 @@ def test_a_violation_with_crashes_during_restarts_is_replayed_under_numbers():
     few = always(lambda world: world["member"].epoch < 4, name="few")
     bug = search(Membership(), few, max_work=3, stop_at_bug=True).mistakes[0]
     assert bug.combination.describe() == "4 crashes with restart"
-    assert trace_of(bug).states[-1]["member"].epoch == 4
+    assert case_of(bug).counterexample().states[-1]["member"].epoch == 4
 
 
 @pytest.mark.parametrize("earlier", [Faults(crashes="1:client"), Faults(crashes=1, heals=0)])

@@ -19,11 +19,10 @@ from everyway import (
     on,
     timeout,
 )
-from everyway.reports.dead_nodes import advise_on_repairs
+from everyway.answer.dead_nodes import advise_on_repairs
+from everyway.answer.repair_advice import describe_missing_restarts, describe_results_with_repairs
 from everyway.reports.frontier_table import cell, footnotes
 from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.repair_wording import describe_results_with_repairs
-from everyway.reports.wording import describe_missing_restarts
 
 pytestmark = pytest.mark.slow
 

@@ -25,11 +25,11 @@ from everyway import (
     climb,
     simulate,
 )
+from everyway.answer.answer import answer_of
 from everyway.cli.program import app
 from everyway.executors.pool import plan_workers
 from everyway.explorer.control import memory
 from everyway.explorer.control.deadline import run_until, try_until
-from everyway.reports.follow_up import FollowUp
 from everyway.reports.frontier_wording import obstacle_lines
 from everyway.support import address_space
 from everyway.support.address_space import MIB, is_lack_of_memory, require_library, start_thread
@@ -113,7 +113,7 @@ def test_a_failed_allocation_under_a_limit_stops_the_search(options):
 def test_the_report_names_the_handler_whose_allocation_failed():
     report = check(Greed())
     assert report.stopped.endswith("in Greedy.grow")
-    assert "--spill" not in " ".join(FollowUp(report).advice())
+    assert "--spill" not in " ".join(answer_of(report).advice())
 
 
 @pytest.mark.usefixtures("limit")

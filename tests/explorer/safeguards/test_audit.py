@@ -21,7 +21,7 @@ from everyway import (
     possible,
     recoverable,
 )
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
 from everyway.automatic.frontier.checks import tasks
 from everyway.explorer import Check, explore
 from everyway.explorer.engines.dead_messages.guesses import DeadMessages
@@ -226,4 +226,4 @@ def test_the_automatic_search_reports_a_missed_violation(monkeypatch, observers_
         )
     frontier = climb(Waiting(), workers=1, max_work=0.2)
     assert (frontier.outcome, frontier.ended_by, len(faults_in(frontier))) == (Outcome.VIOLATED, "audit", 1)
-    assert trace_of(frontier.mistakes[0]).headline == "Deadlock"
+    assert case_of(frontier.mistakes[0]).counterexample().headline == "Deadlock"

@@ -22,7 +22,7 @@ from everyway import (
     on,
     timeout,
 )
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
 from everyway.explorer.engines.timed.covering import CoveringSearch, obstacle_to_covering
 from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.reports.frontier_json import as_json
@@ -166,7 +166,7 @@ class Heartbeats(Protocol):
 
 def test_a_run_of_the_automatic_search_keeps_its_times_and_withheld_resends():
     found = climb(Heartbeats(), [asked_once], within=math.inf, max_work=1, workers=1, stop_at_bug=True)
-    assert trace_of(found.mistakes[0]).steps[-1].time > 0
+    assert case_of(found.mistakes[0]).counterexample().steps[-1].time > 0
 
 
 def test_a_single_check_says_that_a_resend_was_withheld():

@@ -8,7 +8,7 @@ from testkit.random_timed_cases import random_case, random_extended_case
 from testkit.timed_designs import Failover
 
 from everyway import Outcome, check
-from everyway.api.traces import confirm_run
+from everyway.answer.traces import confirm_run
 from everyway.explorer import Check
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.timed import reachable, runner

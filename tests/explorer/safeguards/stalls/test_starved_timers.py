@@ -23,7 +23,7 @@ from everyway import (
     possible,
     timeout,
 )
-from everyway.api.frontier import trace_of
+from everyway.answer.case import case_of
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.explorer import Check, Verdict, Waits
@@ -441,7 +441,7 @@ def test_the_automatic_search_shows_the_run_of_a_timer_that_starves_after_a_faul
     )
     [run] = found.unconfirmed
     assert (found.outcome, run.combination.faults) == (Outcome.HOLDS, {"crashes": 1})
-    assert trace_of(run).stall.startswith(REASON)
+    assert case_of(run).counterexample().stall.startswith(REASON)
     assert describe_outcome(found).startswith("Partly checked: crashes")
     with printing_frontier(found, ReportOptions(), ["m.py"]):
         assert " ".join(capsys.readouterr().out.split()).count(REASON) == 1

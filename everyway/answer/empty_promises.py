@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from contextlib import suppress
 from typing import Any
 
 from attrs import evolve
 
+from everyway.answer.follow_up import decide_further, skipping_unfit_checks
 from everyway.explorer import Check, Limits, Outcome
 from everyway.explorer.check import promised
 from everyway.explorer.conclusion.saw_nothing import random_steps
@@ -39,9 +39,7 @@ def describe_empty_promises(
     if not (promises and has_parts(check.system) and zero_sizes(model_of(check.system))):
         return []
     lines: list[str] = []
-    with suppress(
-        Exception
-    ):  # the model may fail at a size that nobody asked for, which must not end the report
+    with skipping_unfit_checks():
         try_until(time.monotonic() + seconds, lambda: lines.extend(_describe(check, promises)))
     return lines
 
@@ -70,8 +68,6 @@ def _describe(check: Check, promises: Sequence[Property]) -> Iterator[str]:
 
 def _decide_constancy(check: Check, promises: Sequence[Property]) -> dict[str, Outcome]:
     """Return, by the name of each promise, whether all that it reads keeps its initial value."""
-    from everyway.api.explanation import decide_further
-
     outcomes = {promise.name: Outcome.VIOLATED for promise in promises}
     probes = [_constancy(check.system, promise) for promise in promises]
     if not check.time_mode.is_timed:  # walks ignore time bounds

@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from attrs import evolve, frozen
 
+from everyway.answer.follow_up import decide_further, skipping_unfit_checks
 from everyway.explorer import Check, Limits, Outcome, Verdict
-from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine
 from everyway.explorer.resolvers.promises import extra_promises
 from everyway.invariants import atomic_commit
-from everyway.language import Budget, EverywayError, Faults, System, World
+from everyway.language import Budget, Faults, System, World
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 
 from .awaited_nodes import is_restart_advised
-from .report import Report
+from .record import CheckRecord
 from .shown_breaks import lasting_faults
 
 MAX_STATES = 50_000
@@ -44,7 +45,7 @@ class _FinishedSearch(SearchEngine[Explored]):
         return self.finished
 
 
-def results_with_repairs(report: Report) -> list[RepairedResult]:
+def results_with_repairs(report: CheckRecord) -> list[RepairedResult]:
     """Return the second answer for each violated or stalled promise that needs one."""
     system = report.system
     if not isinstance(system, System):
@@ -62,7 +63,7 @@ def results_with_repairs(report: Report) -> list[RepairedResult]:
     return [RepairedResult(prop.name, lasting[prop], fair, known[prop.name]) for prop in promises]
 
 
-def outcome_of_recovery(report: Report) -> Outcome | None:
+def outcome_of_recovery(report: CheckRecord) -> Outcome | None:
     """Return whether the model's extra promise ``recovery`` survives one crash with restart; None if it has none."""
     system = report.system
     if not isinstance(system, System) or atomic_commit.recovery not in extra_promises(system):
@@ -101,20 +102,17 @@ def _with_fair_repairs(system: System, *, needs_restarts: bool) -> System:
     return system.replace(fairness=fairness)
 
 
-def _decide(report: Report, check: Check) -> list[Verdict]:
+def _decide(report: CheckRecord, check: Check) -> list[Verdict]:
     """Return the verdicts that are decided or have stalled. If only the fairness differs, no search is repeated."""
     graph = None if report.search is None else report.search.with_graph
     again = None
     if graph is not None and check.system.faults == report.system.faults:
         again = graph.with_fairness(check.system)
-    try:
+    verdicts: Sequence[Verdict] = ()
+    with skipping_unfit_checks():
         if again is None:
-            from .explanation import decide_further  # most reports need no further search
-
             limits = Limits(check.limits.max_depth, MAX_STATES, report.patience, check.limits.max_memory)
             verdicts = decide_further(check, limits).verdicts
         else:
-            verdicts = decide(check, _FinishedSearch(again), audit_extent=AuditExtent.SMALL).verdicts
-    except (EverywayError, MemoryError):  # the first answer must still be reported
-        return []
+            verdicts = decide_further(check, check.limits, _FinishedSearch(again)).verdicts
     return [verdict for verdict in verdicts if verdict.outcome is not Outcome.UNKNOWN or verdict.has_stalled]

@@ -1,6 +1,6 @@
 """Which runs of an automatic search its outputs show, and in which order.
 
-``verdict_to_show`` in ``report.py`` does the same for a single check.
+``CheckAnswer.cases`` does the same for a single check.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from everyway.api.awaited_nodes import awaited_nodes, is_about_survivors
+from everyway.answer.awaited_nodes import awaited_nodes, is_about_survivors
 from everyway.explorer import Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import System, World

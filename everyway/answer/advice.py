@@ -1,4 +1,4 @@
-"""What follows a verdict: the run, the assumptions and the advice. The terminal, JSON and the assertions ask here."""
+"""What to try after a verdict: how to get further than a search that has ended early, and what a repair changes."""
 
 from __future__ import annotations
 
@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING
 
 from attrs import frozen
 
-from everyway.api.frontier import run_of
-from everyway.api.report import Report, run_to_show
-from everyway.api.shown_breaks import break_to_show
+from everyway.answer.case import case_of
+from everyway.answer.shown_breaks import break_to_show
 from everyway.explorer import Outcome
 from everyway.explorer.conclusion.bound_trial import assumes_endless_traffic
 from everyway.explorer.control.memory import limiting_setting
@@ -21,12 +20,12 @@ from everyway.language import System
 from everyway.language.transition_system import TransitionSystem, model_of
 
 from .dead_nodes import advise_on_ignored_repairs, advise_on_repairs
-from .repair_wording import advise_on_failure
+from .record import CheckRecord
+from .repair_advice import advise_on_failure, describe_recovery
 from .wrong_variants import describe_missed_bug
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Break, Frontier
-    from everyway.counterexamples.trace import Trace
 
 MIN_SPILLED_BYTES = 1 << 20
 """If the states take less memory than this, something else has used it up, and ``--spill`` cannot help."""
@@ -34,42 +33,54 @@ SEARCH_LONGER = "try --within 10m"
 _SIZE_LIMITS = (StopReason.MAX_STATES, StopReason.MAX_SECONDS, StopReason.MAX_MEMORY)
 
 
+def advise_on_check(report: CheckRecord, *, in_python: bool) -> list[str]:
+    """Return the advice after a single check. This may run small further checks."""
+    if report.outcome is Outcome.HOLDS:
+        return describe_missed_bug(model_of(report.system))
+    lines = [
+        *_LimitAdvice(in_python).advise_on_search(report),
+        *advise_on_failure(report, in_python=in_python),
+    ]
+    if report.outcome is Outcome.UNKNOWN and report.stopped_by in _SIZE_LIMITS and not report.is_complete:
+        lines += advise_quick(report.system, in_python=in_python)
+    return lines
+
+
+def advise_on_frontier(frontier: Frontier) -> list[str]:
+    """Return the advice after an automatic search. This may run small further checks."""
+    lines = advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes])
+    if not frontier.check.is_of_library_model:
+        lines += advise_on_repairs(frontier)
+    lines += recovery_lines(frontier)
+    if (found := break_to_show(frontier)) is not None and _assumes_endless_counter(found):
+        lines.append("if the counter has an end, check with only --max-states 100M")
+    if frontier.scope.undecided and not frontier.mistakes:
+        lines.append(SEARCH_LONGER)
+    if frontier.outcome is Outcome.HOLDS:
+        lines += describe_missed_bug(model_of(frontier.check.system))
+    return lines
+
+
+def recovery_lines(frontier: Frontier) -> list[str]:
+    """Return what a restart changes, if a promise that ignores restarts has one crash as a known limit."""
+    if frontier.mistakes or frontier.ended_by in ("interrupt", "max_seconds"):
+        return []
+    crashes = [
+        found
+        for found in frontier.all_breaks
+        if found.combination.size == 1 and "crashes" in found.combination.faults
+    ]
+    return [line for found in crashes for line in describe_recovery(case_of(found).record)]
+
+
 @frozen
-class FollowUp:
-    """What to say after the verdicts of a check or an automatic search. Each part is computed on demand."""
+class _LimitAdvice:
+    """Words the advice on limits."""
 
-    result: Report | Frontier
-    in_python: bool = False
-    """Whether the advice names keywords in place of options."""
+    in_python: bool
+    """Whether it names keywords in place of options."""
 
-    def run(self) -> Trace | None:
-        """Return the run that leads every output; None if there is none."""
-        if isinstance(self.result, Report):
-            return run_to_show(self.result)
-        found = break_to_show(self.result)
-        return None if found is None else run_of(found)
-
-    def assumptions(self) -> list[str]:
-        """Return what the searches have taken for granted."""
-        return [finding.text for finding in self.result.findings if finding.is_assumption]
-
-    def advice(self) -> list[str]:
-        """Return what to try next. This may run small further checks."""
-        result = self.result
-        missed = describe_missed_bug(model_of(result.check.system)) if result.outcome is Outcome.HOLDS else []
-        if not isinstance(result, Report):
-            return [*_advise_on_frontier(result), *missed]
-        if result.outcome is Outcome.HOLDS:
-            return missed
-        lines = [
-            *self._advise_on_search(result),
-            *advise_on_failure(result, in_python=self.in_python),
-        ]
-        if result.outcome is Outcome.UNKNOWN and result.stopped_by in _SIZE_LIMITS and not result.is_complete:
-            lines += advise_quick(result.system, in_python=self.in_python)
-        return lines
-
-    def _advise_on_search(self, report: Report) -> Iterator[str]:
+    def advise_on_search(self, report: CheckRecord) -> Iterator[str]:
         """Yield how to get further than a search that has ended early."""
         is_cut = report.statistics.is_cut_after_violation
         if report.is_trial:
@@ -109,7 +120,7 @@ class FollowUp:
         ):
             yield f"raise {'the depth' if self.in_python else '--max-depth'} to see more"
 
-    def _advise_on_memory(self, report: Report) -> Iterator[str]:
+    def _advise_on_memory(self, report: CheckRecord) -> Iterator[str]:
         check, statistics = report.check, report.statistics
         text = f"raise {self._spell(limiting_setting(check.limits.max_memory))} to see more"
         may_spill = check.search == "bfs" and not check.spill and not statistics.engine
@@ -119,7 +130,7 @@ class FollowUp:
         if statistics.is_saved and statistics.bottleneck and statistics.bottleneck.is_link:
             yield "with many messages on one link, --checkpoint takes more memory, and is about six times as slow"
 
-    def _describe_trial(self, report: Report) -> str:
+    def _describe_trial(self, report: CheckRecord) -> str:
         """Return why a check has chosen a bound, and the argument without which it would not end on a fixed design."""
         assert report.growth is not None
         text = f"{report.growth.name} keeps growing, so a bound was tried"
@@ -130,7 +141,7 @@ class FollowUp:
             text += f". If the counter has an end, {self._advise_on_limit(report)} to search on"
         return f"{text}. To check a fix, add {bound_option(report.check.bound, in_python=self.in_python)}"
 
-    def _advise_on_limit(self, report: Report) -> str:
+    def _advise_on_limit(self, report: CheckRecord) -> str:
         """Return how to search beyond a failure that assumes an endless counter."""
         limits = report.check.limits
         if not limits.allows_more_states:
@@ -146,22 +157,9 @@ class FollowUp:
         return setting.removeprefix("--").replace("-", "_") if is_keyword else setting
 
 
-def _waits_for_timeout(report: Report) -> bool:
+def _waits_for_timeout(report: CheckRecord) -> bool:
     """Return whether only a timeout that may be missing leaves a report undecided. It would be missing at any depth."""
     return {verdict.undecided_by for verdict in report.verdicts} == {UndecidedBy.HELD_TIMEOUT}
-
-
-def _advise_on_frontier(frontier: Frontier) -> Iterator[str]:
-    from .frontier_wording import recovery_lines  # a single check does not load it
-
-    yield from advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes])
-    if not frontier.check.is_of_library_model:
-        yield from advise_on_repairs(frontier)
-    yield from recovery_lines(frontier)
-    if (found := break_to_show(frontier)) is not None and _assumes_endless_counter(found):
-        yield "if the counter has an end, check with only --max-states 100M"
-    if frontier.scope.undecided and not frontier.mistakes:
-        yield SEARCH_LONGER
 
 
 def _assumes_endless_counter(found: Break) -> bool:

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from everyway.api.awaited_nodes import awaited_nodes, may_assume_restarts
-from everyway.api.shown_breaks import lasting_in
+from everyway.answer.awaited_nodes import awaited_nodes, may_assume_restarts
+from everyway.answer.shown_breaks import lasting_in
 from everyway.explorer import Verdict, Waits
 from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.property import PropertyKind, claim_of

@@ -4,20 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from everyway.api.repairs import RepairedResult, outcome_of_recovery, results_with_repairs
-from everyway.api.report import Report
+from everyway.answer.arguments import format_budget, format_fairness, system_settings
+from everyway.answer.repairs import RepairedResult, outcome_of_recovery, results_with_repairs
 from everyway.explorer import Outcome
 from everyway.invariants import atomic_commit
-from everyway.invariants.machinery.property import claim_of
+from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
+from everyway.language.fairness import Strength
 from everyway.language.semantics.lasting_faults import LastingFaults
+from everyway.language.world import World
 from everyway.support.naming import enumerated
 
 from .dead_nodes import advise_on_ignored_repairs, describe_repairs
-from .wording import describe_missing_restarts, fairness_arguments, format_budget, format_fairness
+from .record import CheckRecord
 
 
-def advise_on_failure(report: Report, *, in_python: bool) -> Iterator[str]:
+def advise_on_failure(report: CheckRecord, *, in_python: bool) -> Iterator[str]:
     """Yield what restarts and heals would change about the violations and stalls of a check."""
     if not isinstance(report.system, System):
         return
@@ -28,7 +30,7 @@ def advise_on_failure(report: Report, *, in_python: bool) -> Iterator[str]:
         yield from describe_recovery(report, in_python=in_python)
 
 
-def describe_results_with_repairs(report: Report, *, in_python: bool = False) -> Iterator[str]:
+def describe_results_with_repairs(report: CheckRecord, *, in_python: bool = False) -> Iterator[str]:
     """Yield one line for each outcome of the promises whose counterexample lacks a restart or a heal."""
     groups: dict[Outcome, list[RepairedResult]] = {}
     for result in results_with_repairs(report):
@@ -51,7 +53,7 @@ def describe_results_with_repairs(report: Report, *, in_python: bool = False) ->
             yield f"to check {names} for the runs in which {repairs}, use {options}"
 
 
-def describe_recovery(report: Report, *, in_python: bool = False) -> Iterator[str]:
+def describe_recovery(report: CheckRecord, *, in_python: bool = False) -> Iterator[str]:
     """Yield whether a restart ends the blocking of a commit protocol, if a run blocks while a node is down."""
     is_blocked = any(
         verdict.property.name == atomic_commit.non_blocking.name
@@ -69,7 +71,7 @@ def describe_recovery(report: Report, *, in_python: bool = False) -> Iterator[st
         yield f"{result}: {options}"
 
 
-def _options(report: Report, result: RepairedResult, *, in_python: bool) -> str:
+def _options(report: CheckRecord, result: RepairedResult, *, in_python: bool) -> str:
     system = result.system
     has_more_restarts = system.faults.restarts != report.system.faults.restarts
     restarts = format_budget(system.faults.restarts)
@@ -79,7 +81,26 @@ def _options(report: Report, result: RepairedResult, *, in_python: bool) -> str:
         )
         return ", ".join([*keywords, f'fairness="{format_fairness(system.fairness)}"'])
     # The model's own fairness needs no option, but the user may have to replace one.
-    fairness = fairness_arguments(system)
-    if not fairness and fairness_arguments(report.system):
-        fairness = ["--fairness", format_fairness(system.fairness)]
+    fairness = []
+    if "fairness" in system_settings(system) | system_settings(report.system):
+        fairness = ["--fairness", system_settings(system).get("fairness") or format_fairness(system.fairness)]
     return " ".join([*(["--restarts", restarts] if has_more_restarts else []), *fairness])
+
+
+def describe_missing_restarts(report: CheckRecord, *, in_python: bool = False) -> Iterator[str]:
+    """Yield a hint if a run is stuck with a node down that should restart, because the budget has too few restarts."""
+    system = report.system
+    if not isinstance(system, System) or system.faults.restarts.count >= system.faults.crashes.count:
+        return
+    kinds = (PropertyKind.TEMPORAL, PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
+    are_fair = system.fairness.restarts is not Strength.NONE
+    for verdict in report.verdicts:
+        run = verdict if verdict.unconfirmed is None else verdict.unconfirmed.verdict
+        prop, end = verdict.property, run.path[-1].state if run.path else None
+        is_down = isinstance(end, World) and not all(end.up) and prop.kind in kinds and prop.repairs
+        if is_down and (are_fair or prop.awaits_restarts):
+            reason = "restarts are fair" if are_fair else f'"{claim_of(prop)}" relies on restarts'
+            limit, needed = system.faults.restarts, system.faults.crashes.limit
+            option = f"restarts={needed}" if in_python else f"--restarts {needed}"
+            yield f"{reason}, but with restarts ≤ {limit} a node cannot restart: use {option}"
+            return

@@ -23,56 +23,27 @@ from everyway.counterexamples.trace import Trace
 from everyway.counterexamples.wording.sentences import told
 from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.decide import AuditExtent, Decision, decide
-from everyway.explorer.engine import Allowance, Explored, stopping_at_work
 from everyway.explorer.engines.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, ViolationDistances
 from everyway.explorer.mistakes.vacuity import faults_that_never_struck
-from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language import FAULT_KINDS, Action, EverywayError, Kind, Model, System, Timeouts
+from everyway.language import FAULT_KINDS, Action, Kind, Model, System, Timeouts
 from everyway.language.action import is_fault
 from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.semantics.timeouts.livelocks import LookaheadLimitError
 from everyway.language.transition_system import (
     TransitionSystem,
     bounded_lookahead,
-    has_parts,
-    initial_nodes,
     model_of,
 )
+
+from .follow_up import MAX_STATES, decide_further, further_limits, skipping_unfit_checks
 
 if TYPE_CHECKING:
     from everyway.explorer.engines.timed.zone_search import ZoneSearch
 
-MIN_STATES, MAX_STATES = 50_000, 2_000_000
-"""A further search may visit as many states as the check that it explains, within this range."""
-MIN_SLOW_STATES = 4_000
-"""Replaces ``MIN_STATES`` where each state runs Python code: without tables, with zones, or with production code."""
-MIN_WORK, STATES_PER_WORK = 2.0, 100_000
-"""For the engines that count work and not states: the least ``Allowance.max_work``, and its rate."""
-SLOW_STATES_FACTOR = 2
-"""Any engine stops at this multiple of that work. With a counter, each state may need new calls of the model."""
 _MARGIN_FAULTS = ("losses", "crashes", "duplicates", "partitions")
 """The kinds of fault for which ``fault_margins`` always raises the budget by one, in this order."""
-
-
-def further_limits(check: Check, searched_states: int, seconds: float) -> Limits:
-    """Return the limits of each further search that explains a check, given how many states that one has visited."""
-    has_tables = has_parts(check.system) and not check.time_mode.is_timed and check.engine != "reference"
-    runs_code = any(node._runs() for node in initial_nodes(check.system).values())
-    minimum = MIN_STATES if has_tables and not runs_code else MIN_SLOW_STATES
-    states = min(max(searched_states, minimum), MAX_STATES)
-    return Limits(max_states=states, max_seconds=seconds, max_memory=check.limits.max_memory)
-
-
-def decide_further(check: Check, limits: Limits) -> Decision[Explored]:
-    """Decide a check that serves an explanation, within ``further_limits``."""
-    work = max(MIN_WORK, (limits.max_states or MAX_STATES) / STATES_PER_WORK)
-    limited = evolve(check, limits=limits, spill=None)
-    reason_to_stop = stopping_at_work(SLOW_STATES_FACTOR * work)
-    allowance = Allowance(max_work=work, reason_to_stop=reason_to_stop, is_one_of_many=True)
-    return decide(limited, PORTFOLIO, allowance, audit_extent=AuditExtent.SMALL)
 
 
 def explain(
@@ -175,18 +146,14 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, limits: Limits) -> Iter
     """Yield the outcome without each fault of the run, without early timeouts, and without the variant's change."""
     deadline = _deadline(limits)
     for what, without, make_check in _experiments(check, verdict, trace):
-        try:
+        with skipping_unfit_checks():  # the original protocol may lack the property
             found = _decide(evolve(make_check(), stop_when_decided=True), limits, deadline)
-        except (
-            EverywayError
-        ):  # the original protocol may lack the property, or the property may require the removed fault
-            continue
-        if found is None:
-            yield Need(what, without, Outcome.UNKNOWN.value, 0, None)
-        else:
-            (decided,), statistics = found
-            outcome = decided.outcome.value
-            yield Need(what, without, outcome, statistics.states, decided.length, statistics.is_reduced)
+            if found is None:
+                yield Need(what, without, Outcome.UNKNOWN.value, 0, None)
+            else:
+                (decided,), statistics = found
+                outcome = decided.outcome.value
+                yield Need(what, without, outcome, statistics.states, decided.length, statistics.is_reduced)
 
 
 def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[str, list[Need]]:
@@ -209,10 +176,9 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
         harder = system.replace(
             faults=evolve(system.faults, **{kind: evolve(budget, count=budget.count + 1)})
         )
-        try:
+        decided = None
+        with skipping_unfit_checks():
             decided = _decide(evolve(check, system=harder, properties=kept), limits, deadline)
-        except EverywayError:  # the model may not support this kind of fault
-            continue
         if decided is None:
             continue
         verdicts, statistics = decided

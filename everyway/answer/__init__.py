@@ -1,0 +1,13 @@
+"""What a report says. Every output asks ``answer_of`` a result, and only formats that.
+
+| module | contents |
+|---|---|
+| ``answer.py`` | ``Answer``: the runs, the caveats and the advice of a single check or an automatic search |
+| ``record.py`` | what a single check has found; ``Report`` adds its public methods |
+| ``case.py`` | one run, which computes its trace, its remedies and its explanation once |
+| ``shown_breaks.py`` | the order of the runs of an automatic search |
+| ``caveats.py``, ``notices.py`` | the assumptions and notices, and which of them could change the verdict |
+| ``advice.py``, ``repair_advice.py``, ``dead_nodes.py``, ``frontier_commands.py`` | what to try next |
+| ``arguments.py`` | a check as a command |
+| ``follow_up.py`` | runs the searches that follow a verdict, for the remaining modules |
+"""

@@ -1,0 +1,183 @@
+"""``Answer``: everything that a report says, for the terminal, the JSON, the pages and the assertions alike.
+
+Each part is computed when an output first asks for it, because some need further searches.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, Generic, TypeVar, overload
+
+from attrs import evolve
+
+from everyway.explorer import Outcome, Verdict
+from everyway.explorer.safeguards.copies import needs_copies
+from everyway.invariants.machinery.property import Property, PropertyKind
+
+from .advice import advise_on_check, advise_on_frontier
+from .case import Case, case_in, case_of, has_case, has_unconfirmed_run
+from .empty_promises import describe_empty_promises
+from .missed_goals import advise_on_missed_goal
+from .record import CheckRecord
+from .repairs import RepairedResult, results_with_repairs
+from .shown_breaks import breaks_to_show
+from .unreached import UnreachedCode, unreached_in_check, unreached_in_frontier
+
+if TYPE_CHECKING:
+    from everyway.automatic.frontier.frontier import Frontier
+    from everyway.counterexamples.explaining.explanation import Need
+    from everyway.counterexamples.trace import Trace
+
+Result = TypeVar("Result", CheckRecord, "Frontier")
+
+
+class Answer(ABC, Generic[Result]):
+    """What follows from a result: its runs, its caveats and the advice."""
+
+    def __init__(self, result: Result) -> None:
+        self.result: Result = result
+
+    @property
+    @abstractmethod
+    def cases(self) -> Sequence[Case]:
+        """The runs, the most telling first."""
+
+    @property
+    def leading(self) -> Case | None:
+        """The run that every output shows; None if there is none."""
+        return next(iter(self.cases), None)
+
+    def assumptions(self) -> list[str]:
+        """Return what the searches have taken for granted."""
+        return [finding.text for finding in self.result.findings if finding.is_assumption]
+
+    @abstractmethod
+    def advice(self, *, in_python: bool = False) -> list[str]:
+        """Return what to try next. ``in_python`` names keywords in place of options."""
+
+    @property
+    @abstractmethod
+    def unreached(self) -> UnreachedCode:
+        """The steps and the conditions of promises that never ran."""
+
+    @abstractmethod
+    def empty_promises(self) -> list[str]:
+        """Return a line for each size of 0 that leaves some passes without meaning."""
+
+
+class CheckAnswer(Answer[CheckRecord]):
+    """The answer of a single check or a simulation."""
+
+    @cached_property
+    def cases(self) -> Sequence[Case]:
+        """A violation comes first, then a run that has stalled or is unconfirmed, and then the witness of a goal."""
+        verdicts, shown = self.result.verdicts, self.result.shown()
+        first = [] if shown is None else [shown]
+        if shown is None or shown.outcome is not Outcome.VIOLATED:
+            first[:0] = sorted(filter(has_unconfirmed_run, verdicts), key=lambda one: not one.has_stalled)
+        ordered = {id(verdict): verdict for verdict in (*first, *filter(has_case, verdicts))}
+        return [case_in(self.result, verdict) for verdict in ordered.values()]
+
+    def advice(self, *, in_python: bool = False) -> list[str]:
+        """Return how to get further than the search did, and what a repair changes."""
+        return advise_on_check(self.result, in_python=in_python)
+
+    @cached_property
+    def unreached(self) -> UnreachedCode:
+        """Measured only in a complete check without a violation."""
+        return unreached_in_check(self.result)
+
+    def empty_promises(self) -> list[str]:
+        """Return the lines for the promises that hold."""
+        holding = [verdict.property for verdict in self.result.verdicts if verdict.outcome is Outcome.HOLDS]
+        return describe_empty_promises(self.result.check, holding, self.result.patience)
+
+    @cached_property
+    def missed_goals(self) -> dict[Property, str]:
+        """For each goal that only further faults reach: the options that add them."""
+        advice = {one.property: advise_on_missed_goal(self.result.check, one) for one in self.result.verdicts}
+        return {goal: text for goal, text in advice.items() if text}
+
+    def closest_runs(self) -> Iterator[tuple[Verdict, Trace]]:
+        """Yield the closest run to each goal that is missed within the model's boundary or the bound on copies."""
+        record = self.result
+        for verdict in record.verdicts:
+            is_open_goal = (
+                verdict.property.kind is PropertyKind.POSSIBLE and verdict.outcome is Outcome.UNKNOWN
+            )
+            if is_open_goal and (record.statistics.pruned or needs_copies(verdict)):
+                from everyway.counterexamples.replaying.closest_run import closest_run
+
+                yield verdict, closest_run(record.system, verdict.property, record.check.timing)
+
+    def with_repairs(self) -> list[RepairedResult]:
+        """Return the outcome with fair restarts and heals of each promise whose run lacks one."""
+        return results_with_repairs(self.result)
+
+    def margins(self, seconds: float) -> dict[str, list[Need]]:
+        """Return, by the name of each promise that holds, its outcome with one more fault of each kind."""
+        from .explanation import fault_margins
+
+        return fault_margins(self.result.check, self.result.verdicts, seconds)
+
+    def for_pictures(self) -> CheckAnswer:
+        """Return this answer; for a pass with a deadline, one whose only witness is the run that takes longest."""
+        record = self.result
+        for verdict in record.verdicts if record.outcome is Outcome.HOLDS else ():
+            if verdict.worst_case is not None and verdict.worst_case.is_exact:
+                from everyway.explorer.engines.timed.deadlines import longest_run
+
+                if (run := longest_run(record.check, verdict.property)) is not None:
+                    others = [one for one in record.verdicts if not one.has_run]
+                    return CheckAnswer(evolve(record, verdicts=(run, *others)))
+        return self
+
+    def pictured_run(self, *, with_way_out: bool = False) -> Trace | None:
+        """Return the leading run with its remedies. Finding the last way out of a violation takes further checks."""
+        case = self.leading
+        trace = None if case is None else case.remedied()
+        if (
+            case is not None
+            and trace is not None
+            and with_way_out
+            and case.verdict.outcome is Outcome.VIOLATED
+        ):
+            return evolve(trace, way_out=case.explanation.last_way_out)
+        return trace
+
+
+class FrontierAnswer(Answer["Frontier"]):
+    """The answer of an automatic search."""
+
+    @cached_property
+    def cases(self) -> Sequence[Case]:
+        """The bugs, or else the unconfirmed runs, or else the known limits."""
+        return [case_of(found) for found in breaks_to_show(self.result)]
+
+    def advice(self, *, in_python: bool = False) -> list[str]:
+        """Return what a repair changes, and how to decide more. It always names options."""
+        return advise_on_frontier(self.result)
+
+    @cached_property
+    def unreached(self) -> UnreachedCode:
+        """Measured by repeating the checks with single faults."""
+        return unreached_in_frontier(self.result)
+
+    def empty_promises(self) -> list[str]:
+        """Return the lines for the promises that nothing breaks."""
+        frontier = self.result
+        if frontier.is_interrupted or frontier.stuck_call:
+            return []
+        unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
+        return describe_empty_promises(frontier.check, unbroken)
+
+
+@overload
+def answer_of(result: CheckRecord) -> CheckAnswer: ...
+@overload
+def answer_of(result: Frontier) -> FrontierAnswer: ...
+def answer_of(result: CheckRecord | Frontier) -> CheckAnswer | FrontierAnswer:
+    """Return the answer of a result. Its runs are cached with the result, so all its answers share them."""
+    return CheckAnswer(result) if isinstance(result, CheckRecord) else FrontierAnswer(result)
