@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from attrs import frozen
@@ -11,7 +11,7 @@ from everyway.inspection.places import about_member
 from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.spelling import normalize_name
 
-from .faults import FAULT_KINDS, Faults
+from .faults import FAULT_KINDS, FAULTS, OUTAGE_EFFECTS, Faults
 
 
 @frozen
@@ -38,12 +38,23 @@ class Assumption:
         budgets = dict(faults)
         return all(kind not in budgets or budgets[kind].count <= most for kind, most in self.at_most)
 
+    def allows_outage_effects(self, promise: str, actions: Sequence[Any]) -> bool:
+        """Like ``allows``, for the losses and false suspicions of a run, including those that an outage causes."""
+        return not self.applies_to(promise) or all(
+            sum(map(FAULTS[kind].occurs_in, actions)) <= most
+            for kind, most in self.at_most
+            if kind in OUTAGE_EFFECTS
+        )
+
 
 def assume(*promises: Any, **at_most: int) -> Assumption:
     """Declare how many faults a protocol is designed to tolerate. List the result in ``Protocol.assumes``.
 
     >>> reliable_links = assume(losses=0)
     >>> somebody_decides = assume("non-blocking", crashes=0, partitions=0)
+
+    A message that a partition drops counts as a loss, and a suspicion that it causes as a false one. If all promises
+    assume no losses, partitions only delay messages.
 
     Args:
         promises: the promises that rely on the assumption, or their names; by default all do.

@@ -69,7 +69,7 @@ def describe_needed_faults(trace: Trace) -> str:
     is_untestable = trace.is_stuck or any(step.time is not None for step in faults)
     are_many = len(texts) > _MAX_NAMED_FAULTS or len(set(texts)) < len(texts)
     if trace.lifelines and (are_many or (is_untestable and len(texts) < len(faults))):
-        counts = Counter(kind for step in faults for kind in FAULTS.values() if kind.is_spent_by(step.action))
+        counts = Counter(kind for step in faults for kind in FAULTS.values() if kind.occurs_in(step.action))
         texts = [counted(count, kind.singular, kind.plural) for kind, count in counts.items()]
     is_split = network_node(trace) and any(step.sides for step in without_network_node(trace).steps)
     return enumerated(["a partition", *texts] if is_split and not is_named else texts)
@@ -113,7 +113,7 @@ def summary(
     for kind in FAULTS.values():
         if kind.name == "premature" and timeouts:
             parts.append(counted(timeouts, "timeout"))
-        if kind.name != "heals" and (number := sum(map(kind.is_spent_by, actions))):
+        if kind.name != "heals" and (number := sum(map(kind.occurs_in, actions))):
             parts.append(counted(number, *kind.in_run or (kind.singular, kind.plural)))
     if loop is not None:
         bounds = f"{system.conditions}; " if isinstance(system, System) else ""

@@ -55,6 +55,8 @@ _Ending = tuple[TraceMessage, int, str]
 def describe_fate(message: TraceMessage, steps: Sequence[TraceStep]) -> str:
     """Return the word for the fate of a message. In a timed run, "lost" and "too late" would mislead for some."""
     step = steps[message.lost_by - 1] if message.lost_by and steps else None
+    if step is not None and step.by_outage and step.message == message.number:
+        return "dropped"
     if step is None or step.time is None or step.message == message.number:
         return message.fate.value
     if message.fate is Fate.LOST:

@@ -22,7 +22,6 @@ from everyway.counterexamples.explaining.timed_run import with_last_timeout, wit
 from everyway.counterexamples.runs.spans import Span, find_spans
 from everyway.counterexamples.trace import Remedy, Trace
 from everyway.explorer import Check, Outcome, Verdict
-from everyway.explorer.conclusion.dropping_outages import OUTAGE_DROPS_MESSAGES
 from everyway.explorer.conclusion.single_check import search_and_conclude
 from everyway.explorer.control import prices
 from everyway.explorer.control.interrupts import is_interrupted
@@ -242,7 +241,6 @@ class _RemedySearch:
                 if self._check.bound and decision.search.statistics.pruned
                 else ""
             )
-            text += ", unless an outage drops messages" if OUTAGE_DROPS_MESSAGES in codes else ""
             text += f", but that breaks {enumerated(list(map(repr, breaks)))}" if breaks else ""
             return Remedy(f"{text}.", candidate.kind, change, breaks)
         return None

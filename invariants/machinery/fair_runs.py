@@ -134,7 +134,9 @@ def unfairness(system: TransitionSystem, run: Run, loop: int, class_of: ClassOf)
             if one.is_urgent:
                 return f"it ends although {one.key} can still be done"
         return ""
-    if any(isinstance(action, Action) and action.is_fault for action, _ in around[1:]):
+    if any(
+        isinstance(action, Action) and action.is_fault and not class_of(action) for action, _ in around[1:]
+    ):
         return "its loop has a fault, but faults eventually stop"
     taken = {kind.key for action, _ in around[1:] if (kind := class_of(action)) is not None}
     enabled = [{kind.key: kind for kind in _enabled(system, state, class_of)} for _, state in around[1:]]

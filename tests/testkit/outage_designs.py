@@ -1,4 +1,4 @@
-"""Designs whose verdict under an outage depends on whether it drops messages."""
+"""Designs whose verdict under an outage depends on whether it drops messages and causes suspicions."""
 
 from attrs import frozen
 
@@ -13,6 +13,7 @@ from everyway import (
     eventually,
     never,
     on,
+    suspect,
     timeout,
 )
 
@@ -95,3 +96,33 @@ class SentOnce(Protocol):
 
     def promises(self):
         return [arrives]
+
+
+@frozen
+class Primary(Node):
+    is_primary: bool = durable(True)
+
+
+@frozen
+class Standby(Node):
+    is_primary: bool = durable(False)
+
+    @suspect
+    def take_over(self):
+        if not self.is_primary:
+            return self.become(is_primary=True)
+
+
+@never
+def two_primaries(world):
+    return sum(node.is_primary for node in world.live()) > 1
+
+
+class Failover(Protocol):
+    """Needs a perfect failure detector."""
+
+    def nodes(self):
+        return {"A": Primary(), "B": Standby()}
+
+    def promises(self):
+        return [two_primaries]

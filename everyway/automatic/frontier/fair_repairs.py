@@ -19,6 +19,7 @@ from .climb import Climb
 from .frontier import Ending
 from .knowledge.bugs import has_found_bug
 from .knowledge.doubted import open_doubts
+from .space.inference import REPAIRED_FAULTS
 
 MIN_WORK, MAX_WORK = 3.0, 20.0
 """The second search gets the work that the first has done so far, within these limits."""
@@ -63,7 +64,7 @@ def search_with_repairs(
     second.evidence.bounding = evidence.bounding.for_another_search()
     # The waits of the other cells could take the whole budget. The first search follows them, unless a bug ends it.
     if evidence.bounding.parts and not has_found_bug(evidence):
-        second.plan.state.keep_repairable_cells()
+        second.plan.state.keep_cells_with(REPAIRED_FAULTS)
     second.run()
     first.with_repairs |= dict.fromkeys(names, second)
     if second.ended_by is Ending.INTERRUPT:

@@ -10,8 +10,10 @@ from everyway.automatic.frontier.space.configurations import (
 from everyway.automatic.frontier.space.inference import is_about_dead_nodes
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.faults import OUTAGES
 from everyway.language.transition_system import fault_assumptions
 
+from .doubted import open_doubts
 from .evidence import Evidence
 from .implications import is_held, is_implied
 
@@ -22,11 +24,36 @@ def needed_by_run(evidence: Evidence, name: str, config: Configuration) -> tuple
     return (config, evidence.violations[name][config]) if lowered is None else lowered[:2]
 
 
+def needs_excused_effects(evidence: Evidence, name: str, verdict: Verdict) -> bool:
+    """Return whether an outage gives the run of a verdict more losses or suspicions than the promise assumes."""
+    path = (verdict.unconfirmed.verdict if verdict.unconfirmed else verdict).path
+    assumptions = fault_assumptions(evidence.check.system)
+    actions = [visit.action for visit in path[1:]] if path and assumptions else []
+    has_effects = any(action.by_outage for action in actions)
+    return has_effects and not all(one.allows_outage_effects(name, actions) for one in assumptions)
+
+
+def excused_outages(evidence: Evidence, name: str) -> set[str]:
+    """Return the kinds of outages that a promise must survive, but whose failing run ``needs_excused_effects``."""
+    runs = [needed_by_run(evidence, name, config) for config in evidence.violations[name]]
+    return {
+        kind
+        for config, verdict in (*runs, *open_doubts(evidence, name).items())
+        if needs_excused_effects(evidence, name, verdict)
+        and evidence.space.is_within_assumptions(name, config)
+        for kind in OUTAGES
+        if evidence.space.level(kind, config)
+    }
+
+
 def is_bug(evidence: Evidence, name: str, config: Configuration) -> bool:
     """Return whether the violation of a promise in a configuration needs no faults beyond the assumptions."""
     if evidence.properties[name].kind is PropertyKind.POSSIBLE and name not in evidence.reading_budgets:
         return True  # fewer faults do not reach the goal either
-    faults = evidence.space.subject(needed_by_run(evidence, name, config)[0])[1]
+    needed, violation = needed_by_run(evidence, name, config)
+    if needs_excused_effects(evidence, name, violation):
+        return False
+    faults = evidence.space.subject(needed)[1]
     assumptions = fault_assumptions(evidence.check.system)
     if evidence.relies_on_restarts(name):
         assumptions = [one for one in assumptions if not is_about_dead_nodes(one, evidence.properties[name])]

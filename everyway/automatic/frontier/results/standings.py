@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest
 
 from attrs import evolve
@@ -10,7 +10,13 @@ from attrs import evolve
 from everyway.automatic.frontier.checks.cached_checker import normalize_path
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Size, Standing, WiderBound
-from everyway.automatic.frontier.knowledge.bugs import is_bug, may_need_fault, needed_by_run
+from everyway.automatic.frontier.knowledge.bugs import (
+    excused_outages,
+    is_bug,
+    may_need_fault,
+    needed_by_run,
+    needs_excused_effects,
+)
 from everyway.automatic.frontier.knowledge.doubted import open_doubts
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
@@ -38,6 +44,7 @@ from everyway.language.finding import Finding
 from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.semantics.runs import follow, system_for_run
 from everyway.language.transition_system import fault_assumptions
+from everyway.support.naming import enumerated
 
 from .undecided import weakest_at_boundary
 
@@ -216,6 +223,8 @@ def first_doubt(evidence: Evidence, name: str) -> Configuration | None:
     space = evidence.space
 
     def is_assumed(config: Configuration, doubt: Verdict) -> bool:
+        if needs_excused_effects(evidence, name, doubt):
+            return False
         if space.is_within_assumptions(name, config):
             return True
         needed, _ = needed_by_stall(evidence, config, doubt)
@@ -261,13 +270,38 @@ def _undecided_run(evidence: Evidence, config: Configuration | None, undecided: 
     return Break(combination(evidence, config), check, verdict, is_mistake=True)
 
 
+def _standing_in(second: Climb, prop: Property, impossible: Mapping[str, str]) -> Standing:
+    """Return the result for a promise in a second search."""
+    found = standing_of(second.evidence, Extent(second.evidence, impossible), prop, breaks_of(second, prop))
+    [concluded], _ = conclude_standings(second.evidence, [found], (), None)
+    return concluded
+
+
+def within_assumptions(climb: Climb, standing: Standing) -> Standing:
+    """Keep a pass with a known limit from the effects of an outage only if the promise holds without these effects."""
+    prop = standing.property
+    kinds = excused_outages(climb.evidence, prop.name)
+    if standing.outcome is not Outcome.HOLDS or not kinds:
+        return standing
+    if (second := climb.within_assumptions.get(prop.name)) is not None:
+        impossible = second.evidence.coverage.impossible(second.evidence.check)
+        other = _standing_in(second, prop, impossible)
+        if bugs := [found for found in other.breaks if found.is_mistake]:
+            limits = [found for found in standing.breaks if not any(map(found.is_same_case, bugs))]
+            return evolve(standing, outcome=Outcome.VIOLATED, breaks=in_order([*bugs, *limits]))
+        if other.unconfirmed is not None:
+            return evolve(standing, outcome=Outcome.UNKNOWN, why=other.why, unconfirmed=other.unconfirmed)
+        if all(kind in impossible or other.is_decided_under(kind) for kind in kinds):
+            return standing
+    why = f"it is not decided under {enumerated(sorted(kinds))} that cause only the faults that it assumes"
+    return evolve(standing, outcome=Outcome.UNKNOWN, why=why)
+
+
 def with_repairs(climb: Climb, standing: Standing) -> Standing:
     """Add what happens if the nodes restart and the partitions heal that last in the promise's counterexamples."""
     prop, evidence = standing.property, climb.evidence
     if (second := climb.with_repairs.get(prop.name)) is not None:
-        extent = Extent(second.evidence, evidence.coverage.impossible(evidence.check))
-        repaired = standing_of(second.evidence, extent, prop, breaks_of(second, prop))
-        [repaired], _ = conclude_standings(second.evidence, [repaired], (), None)
+        repaired = _standing_in(second, prop, evidence.coverage.impossible(evidence.check))
         needing_repairs = (
             one
             for one in repaired.breaks

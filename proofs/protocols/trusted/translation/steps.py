@@ -157,11 +157,12 @@ class Steps:
         return (taken.content, taken.sender) if taken else ()
 
     def _suspected_by(self, suspecting: Value) -> Value:
-        """Return each other node that may be suspected: any that can fail, or only those that are down."""
+        """Return each other node that may be suspected: any, any that can fail, or only those that are down."""
         name: Value = self._paths.pick(self._nodes.everybody().generators)
         owner, me = self._nodes.locate(name)
         is_trusted = not self._coverage.has("suspicions") and self._state.read(Stored(owner, UP, me))
-        if is_trusted or self._nodes.classes[owner].can_fail is False:
+        is_reliable = self._nodes.classes[owner].can_fail is False and not self._coverage.suspects_in_outages
+        if is_trusted or is_reliable:
             raise Infeasible
         if self._paths.holds(self._interpreter.comparisons.equal(name, suspecting)):
             raise Infeasible
