@@ -79,6 +79,8 @@ class Envelope:
     """The message's role in a call; None for an ordinary message."""
     number: int | None = None
     """The number of its call, if several can be open between the two nodes; see ``Calls``."""
+    worker: int = attrs.field(default=0, repr=False)
+    """For a request or an answer in flight: the worker of the caller that waits for it, counted from 0."""
 
     @property
     def ends(self) -> tuple[NodeId, NodeId]:

@@ -10,13 +10,14 @@ from everyway.inspection.attributes import per_class
 
 from .action import Action, Kind
 from .message import NodeId
-from .node import Node
+from .node import Node, Process
 from .watchable import Watchable
+from .workers import view
 
 
 @frozen
 class Event:
-    """A step as observers see it: the action, and the acting node before and after it.
+    """A step as observers see it: the action, and the acting node before and after it, as its worker sees it.
 
     If a crash interrupts a step, there are two events: the step as far as it got, and then a ``Kind.CRASH``. Only the
     second has ``action.crashed``.
@@ -50,6 +51,10 @@ def events_of(
     The messages that left before a crash may reveal the written state, so observers must see it although no world
     contains it.
     """
+    if isinstance(before, Process):
+        before, after, written = (
+            None if node is None else view(node, action.worker) for node in (before, after, written)
+        )
     if not action.crashed:
         return (Event(action, before, after),)
     if not action.wrote:

@@ -23,6 +23,7 @@ from everyway.language.semantics.fairness_summary import summarize_fairness
 from everyway.language.system import System
 from everyway.language.time.timing import Timing, describe_timing
 from everyway.language.transition_system import TransitionSystem, model_of
+from everyway.language.workers import declared_workers
 from everyway.language.world import World
 from everyway.support.naming import counted, enumerated, truncate
 
@@ -48,7 +49,7 @@ def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], compa
 
 
 def describe_blocked_requests(trace: Trace) -> Iterator[str]:
-    """Yield a sentence if a request waits for its receiver's own call while its sender times out, or at a stuck end."""
+    """Yield a sentence if requests overlap by default, or if one waits for its receiver's own call and that matters."""
     if not isinstance(end := trace.states[-1], World):
         return
     blocked = list(blocked_by_own_calls(end)) if trace.is_stuck else []
@@ -56,7 +57,10 @@ def describe_blocked_requests(trace: Trace) -> Iterator[str]:
         if step.kind in (Kind.TIMEOUT, Kind.OTHER):  # the latter is the end of a deadline
             blocked += [one for one in blocked_by_own_calls(before) if step.action.node in (one.sender, None)]
     if receivers := list(dict.fromkeys(one.to for one in blocked)):
-        yield f"Requests to {enumerated(receivers)} wait: a Process takes no request while its own call is open."
+        yield f"Requests to {enumerated(receivers)} wait: a serial Process takes none while its own call is open."
+    overlapping = (end[step.node] for step in trace.steps if step.node and step.action.worker)
+    for kind in dict.fromkeys(type(node).__name__ for node in overlapping if declared_workers(node) is None):
+        yield f"{kind} does not set `workers`, so its requests overlap and share its fields."
 
 
 def describe_needed_faults(trace: Trace) -> str:

@@ -23,6 +23,7 @@ from everyway.inspection.ownership import namespace_of
 from everyway.language.action import Action
 from everyway.language.message import Envelope, Message
 from everyway.language.node import Node, is_managed_field, survives
+from everyway.language.semantics.updates import as_seen_in
 from everyway.language.world import World
 from everyway.support.library_files import original_of
 from everyway.support.naming import hyphenated, order_key
@@ -178,6 +179,7 @@ def _changed_fields(action: Any, before: Any, after: Any) -> Iterator[tuple[Loca
         if action.node is None or _label_suffices(before[action.node]):
             return
         node = action.node
+        before, after = as_seen_in(action, before), as_seen_in(action, after)
     old = values_of(before, node)
     for location, new in values_of(after, node).items():
         if old.get(location) != new:

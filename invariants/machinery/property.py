@@ -25,6 +25,8 @@ from everyway.support.address_space import raise_if_out_of_memory
 from everyway.support.errors import EverywayError, ModelError, describe_failure
 from everyway.support.truth_value import is_numpy_bool
 
+from .request_fields import call_predicate
+
 Predicate = Callable[..., Any]
 
 
@@ -168,7 +170,7 @@ class Property:
         try:
             if self.only_asserts and not is_premise:
                 _discard_test(predicate).run(arguments)
-            answer = predicate(*arguments)
+            answer = call_predicate(predicate, arguments)
         except EverywayError as error:
             place = f" ({origin(error)})" if place_in_model(error) else _where(predicate)
             raise ModelError(

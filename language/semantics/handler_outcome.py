@@ -29,7 +29,7 @@ class HandlerOutcome:
     only_resends: bool = False
     """Whether the step sends messages without changing any state, so that it may be a retransmission."""
     changes: tuple[Change, ...] = ()
-    """The changes that a ``Server`` makes to its calls after sending."""
+    """The changes that a ``Server`` or one of several workers makes to the calls after sending."""
     touched: frozenset[int] = frozenset()
     """For a timeout: the variable cells that it read or wrote. It is postponed while other nodes write them."""
     timers: TimerUpdate | None = None

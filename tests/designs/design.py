@@ -5,6 +5,7 @@ second begins with "# Promises." and ends with the list ``promises``. The third 
 
 - ``FAULTS``: the budgets under which ``Right`` keeps all promises, and each bug shows. Other faults are assumed away.
 - ``BREAKS``: for the name of each wrong class, the name of a promise that it breaks.
+- ``NOT_ASSUMED`` (optional): further kinds of faults that are not assumed away, such as those that a partition causes.
 - ``NUMBERED`` (optional): the wrong classes whose bug needs a timeout beside numbered traffic.
 - ``UNDECIDED`` (optional): the routes that may give up or refuse the design, each with the reason.
 - ``SENSITIVE_TO`` (optional): the changes of ``projects.py`` that rightly affect the verdict, each with the reason.
@@ -44,6 +45,10 @@ class Design:
     @property
     def breaks(self):
         return self.variables["BREAKS"]
+
+    @property
+    def not_assumed(self):
+        return self.variables.get("NOT_ASSUMED", [])
 
     @property
     def numbered(self):

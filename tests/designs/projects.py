@@ -106,7 +106,7 @@ def _final_class(design, case):
         parts.append(HEARTBEAT_CLASSES.replace("@everyway.timeout", f"@everyway.timeout{duration}"))
     parts.append(f'class Design({case.version}):\n    """The design under test."""')
     if design.node_names:
-        budgets = dict.fromkeys(DEFAULT_FAULTS, 0) | design.faults
+        budgets = {kind: 0 for kind in DEFAULT_FAULTS if kind not in design.not_assumed} | design.faults
         parts.append(f"    assumes = (everyway.assume(**{budgets}),)")
     if case.change == "heartbeat":
         parts.append(HEARTBEAT_METHOD)

@@ -102,7 +102,7 @@ def test_a_search_is_the_same_in_every_respect(way, case, question, most_room, s
 
 
 OUTAGES = [{"partitions": 1}, {"cuts": 1}, {"partitions": 1, "cuts": 1}, {"cuts": 1, "duplicates": 1}]
-BLOCKED_LOSSES = [Faults(losses=f"{count}:blocked", **outage) for count in (1, "any") for outage in OUTAGES]
+BLOCKED_LOSSES = [Faults(losses=losses, **outage) for losses in (0, 1, "any:blocked") for outage in OUTAGES]
 
 
 @tried(6, 100, parts=4, case=cases(faults=st.sampled_from(BLOCKED_LOSSES)), question=questions)

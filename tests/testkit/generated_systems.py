@@ -140,6 +140,10 @@ class Script:
     shares: bool = False
     """Whether it reads and writes the shared table."""
     can_crash: bool = True
+    workers: int | None = None
+    """The class attribute of a ``Caller``. With several, each request remembers the memory at its start."""
+    shares_memory: bool = False
+    """Whether the volatile field of a ``Caller`` is common to its workers."""
 
     def answer(
         self, handler: str, memory: int, disk: int, *about: Any, table: Any = ()
@@ -264,6 +268,27 @@ class Caller(Acting, Process):
         return self._take("hang_up", callee)
 
 
+@frozen
+class SharingCaller(Caller):
+    """A caller whose workers share their memory."""
+
+    memory: int = volatile(0, shared=True)
+    disk: int = durable(0)
+
+
+@frozen
+class Pool(SharingCaller):
+    """A caller with several workers. The number in an answer depends on a field of its own request."""
+
+    scratch: int = volatile(0)
+
+    def _step(self, reply: Reply) -> Any:
+        scratch = (self.scratch or self.memory + 1) if self.caller else 0
+        if reply.answer:
+            reply, scratch = evolve(reply, answer=evolve(reply.answer, number=scratch % 2)), 0
+        return Acting._step(evolve(self, scratch=scratch), reply)
+
+
 class Sharing(Acting):
     """Reads and writes the shared table, too."""
 
@@ -310,11 +335,13 @@ SHARING = frozenset(HANDLERS) & vars(Sharing).keys()
 def actor_class(base: type, name: NodeId, script: Script) -> type:
     """Return the class of one node: a variant of ``Actor`` or ``Caller`` with its script."""
     removed = dict.fromkeys(script.without, REMOVED)
-    bases = (Sharing, base) if script.shares else (base,)
+    own = (Pool if (script.workers or 1) > 1 else SharingCaller) if script.shares_memory else base
+    bases = (Sharing, own) if script.shares else (own,)
+    workers = {"workers": script.workers} if script.workers else {}
     return type(
         f"{base.__name__}{name}",
         bases,
-        {"__module__": __name__, "script": script, "can_crash": script.can_crash, **removed},
+        {"__module__": __name__, "script": script, "can_crash": script.can_crash, **workers, **removed},
     )
 
 
@@ -409,6 +436,39 @@ class Case:
 def cases(**fixed: Any) -> st.SearchStrategy[Case]:
     """Return a strategy for cases; ``network``, ``timeouts`` or ``faults`` may be given a strategy of their own."""
     return _cases(fixed)
+
+
+@st.composite
+def overlapping_cases(draw: Any, **fixed: Any) -> Case:
+    """Draw a case in which the others call B, which calls the last node and may serve several requests at once."""
+    case = draw(cases(has_calls=st.just(True), **fixed))
+    names = case.protocol.names
+
+    def adapted(script: Script, *rules: Rule, **changes: Any) -> Script:
+        kept = draw(st.lists(_among(script.rules), max_size=2))  # all of them would make most cases too large
+        without = (script.without - {rule.handler for rule in rules}) | changes.pop("without", set())
+        return evolve(script, rules=(*rules, *kept), without=without, **changes)
+
+    def service(script: Script) -> Script:
+        relay = Reply(draw(_among([None, 1])), calls=(Sending("C" if "C" in names else "A", Pong(1)),))
+        ending = Reply(disk=draw(_among([None, 1])), answer=Pong())
+        rules = [Rule("hear_ping", replies=(relay,)), Rule("hear_pong", replies=(ending,))]
+        rules += [Rule(CALL_TIMEOUT, replies=(draw(_among([relay, ending, ending])),))] * draw(st.booleans())
+        workers = draw(_among([None, None, 2, 2, 3]))
+        removed = {*CHOICES, *TIMEOUTS, "doubt"} if workers is None or draw(st.booleans()) else set()
+        return adapted(script, *rules, without=removed, workers=workers, shares_memory=True)
+
+    def client(script: Script, count: int) -> Script:
+        asks = [Rule("act", n, replies=(Reply(n + 1, calls=(Sending("B", Ping()),)),)) for n in range(count)]
+        answers = Rule("hear_pong", about=1, replies=(Reply(answer=Pong()),))
+        return adapted(script, *asks, answers, workers=draw(_among([1, 2, 3])), shares_memory=True)
+
+    counts = {"A": 2} if len(names) == 2 else dict(zip("AC", draw(_among([(1, 1), (2, 0)])), strict=True))
+    scripts = tuple(
+        (name, client(script, counts[name]) if name in counts else service(script))
+        for name, script in case.protocol.scripts
+    )
+    return evolve(case, protocol=evolve(case.protocol, scripts=scripts, starts=(((0, 0),) * len(names),)))
 
 
 def _among(values: Iterable[Any]) -> st.SearchStrategy[Any]:

@@ -5,11 +5,14 @@ from collections.abc import Iterator
 
 from everyway import (
     Limits,
+    Process,
     World,
 )
 from everyway.explorer import Check, Exploration, explore
 from everyway.language.message import Call as Part
+from everyway.language.network import NO_CALLS
 from everyway.language.semantics.runs import steps_to_match
+from everyway.language.workers import busy_workers
 from testkit.generated_systems import SMALL, Case
 from testkit.naive import Actor, Call, Letter, Model, NaiveStep, Space, State
 
@@ -40,27 +43,32 @@ def calls_in(world: World) -> Iterator[Call]:
     """Yield the calls of a world in the form of the naive semantics."""
     for node in world:
         links = dict(world.mailboxes[world.roster.position[node.id]].links)
-        at_work = {caller for caller, link in links.items() if link.calls.at_work}
-        assert at_work == ({node.caller} if getattr(node, "caller", None) else set())
+        workers = list(busy_workers(node)) if isinstance(node, Process) else []
+        assert {worker.caller for _, worker in workers} - {None} <= links.keys()
         for caller, link in links.items():
-            for request in link.calls.forgotten:
+            calls, by = link.calls, link.calls.workers or (0,) * len(link.calls.open)
+            for request in calls.forgotten:
                 yield Call(caller, node.id, "asked", False, request.message)
-            for request, count in link.calls.copies.counts if hasattr(link.calls, "copies") else ():
+            for request, count in calls.copies.counts if hasattr(calls, "copies") else ():
                 for copy in range(1, count + 1):
                     yield Call(caller, node.id, "asked", False, request.message, copy)
-            if link.calls.at_work == (None,):
-                yield Call(caller, node.id, "at work", False)
-        for caller in world:
-            if node.id in getattr(caller, "calls", ()):
-                link = links.get(caller.id)
-                assert link
-                (sent,) = link.calls.open
+            serving = [
+                (at, getattr(worker, "scratch", 0)) for at, worker in workers if worker.caller == caller
+            ]
+            for (at, scratch), asked in zip(serving, calls.at_work, strict=True):
+                waiting = 0 if asked is None else by[asked]
+                yield Call(caller, node.id, "at work", asked is not None, by=waiting, at=at, scratch=scratch)
+            for number, sent in enumerate(calls.open):
                 if sent:
+                    assert sent.worker == by[number]
                     where = "answered" if sent.call is Part.ANSWER else "asked"
-                    yield Call(caller.id, node.id, where, True, sent.message)
-                else:
-                    is_at_work = link.calls.at_work == (0,)
-                    yield Call(caller.id, node.id, "at work" if is_at_work else "silent", True)
+                    yield Call(caller, node.id, where, True, sent.message, by=by[number])
+                elif number not in calls.at_work:
+                    yield Call(caller, node.id, "silent", True, by=by[number])
+        for caller in world.nodes(Process):
+            calls = links[caller.id].calls if caller.id in links else NO_CALLS
+            waiting = tuple(number for number, worker in busy_workers(caller) if node.id in worker.calls)
+            assert waiting == (calls.workers or (0,) * len(calls.open))
 
 
 def text(case: Case, action, after: World) -> NaiveStep:

@@ -43,6 +43,7 @@ from everyway.language import (
 from everyway.language.handler import Occasion, handlers_for, handlers_of
 from everyway.language.network import replace_at
 from everyway.language.node import is_exempt
+from everyway.language.workers import view
 from everyway.recorded.plain_values import plain_fields
 from everyway.support.naming import enumerated, shown, spaced
 
@@ -424,7 +425,7 @@ class LogSearch:
         delivered = set()
         for outcome in self.system.outcomes_of(world, name):
             delivered.add(outcome.action.envelope)
-            if line.mismatch(outcome.action, outcome.state):
+            if line.mismatch(outcome.action, view(outcome.state, outcome.action.worker)):
                 continue
             for action, after in self.system.taken(world, outcome):
                 # A crash after the state was written is covered by the restart line's own move.
@@ -528,7 +529,7 @@ class LogSearch:
                 if move.steps and not move.steps[-1][0].crashed:
                     action, world = move.steps[-1]
                     line = evolve(line)  # without the values that other steps left uninterpreted
-                    line.mismatch(action, world[line.node])
+                    line.mismatch(action, view(world[line.node], action.worker))
                 found += [line] if line.uninterpreted else []
         return found[::-1]
 

@@ -40,7 +40,7 @@ from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict, Waits, Wors
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.boundary import parts_of
-from everyway.language.finding import Finding
+from everyway.language.finding import Finding, reason_for_missing_runs
 from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.semantics.runs import follow, system_for_run
 from everyway.language.transition_system import fault_assumptions
@@ -214,7 +214,11 @@ def conclude_standings(
         run = _unconfirmed(evidence, verdict) if verdict.unconfirmed else _starved_timer(evidence, standing)
         waits = max(standing.waits, verdict.waits, Waits.ENDED if run is None else run.verdict.waits)
         updated = evolve(standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=run, waits=waits)
-        concluded.append(evolve(updated, is_withheld=verdict.undecided_by is UndecidedBy.FINDING))
+        is_withheld = verdict.undecided_by is UndecidedBy.FINDING
+        if is_withheld and reason_for_missing_runs(conclusion.findings):  # then no cell of its row is a pass
+            runs = tuple(found for found in standing.breaks if found.verdict.path is not None)
+            updated = Standing(standing.property, verdict.outcome, runs, (), (0, ()), why=verdict.why)
+        concluded.append(evolve(updated, is_withheld=is_withheld))
     return tuple(concluded), conclusion.findings
 
 
