@@ -209,6 +209,8 @@ class Execution:
 
     def set_clock(self, now: int) -> None:
         """Move the clock of the servers. Each actor sees the new time with its next stimulus."""
+        for link in self.links:
+            link.refuse_expiry(now)
         expiries = sorted({*self._announced_expiries(), *self.stores.list_field_expiries(self.now)})
         self.now = self.stores.page.now = max(now, self.now)
         if expiries:

@@ -134,6 +134,9 @@ class Link:
     def note_arrival(self) -> None:
         """Note that time passes while nothing else can happen, so the pending request has reached the server."""
 
+    def refuse_expiry(self, now: float) -> None:
+        """Raise ``UnsupportedError`` if a timeout makes the server close the connection by a virtual time."""
+
     def add(self, job: Job) -> None:
         """Queue a job. It runs at once up to its first step, unless another is ahead of it."""
         self._jobs.append(job)

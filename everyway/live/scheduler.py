@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections import Counter, deque
 from functools import lru_cache
@@ -372,6 +373,8 @@ class Scheduler:
                 )
 
     def _fail_as_stuck(self, names: list[str]) -> None:
+        for link in self._execution.links:  # the end of a session may end a wait
+            link.refuse_expiry(math.inf)
         message = "; ".join(map(self._describe_wait, names))
         self._execution.failure = ScheduleFailure("stuck", message, tuple(names))
 

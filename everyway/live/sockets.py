@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from contextlib import suppress
 from pathlib import Path
 
 from .errors import UnsupportedError
@@ -21,6 +22,12 @@ def connect(path: Path) -> socket.socket:
         connection.close()
         raise
     return connection
+
+
+def send(connection: socket.socket, data: bytes) -> None:
+    """Send bytes to a server. If it has closed the connection, the next ``receive`` says so."""
+    with suppress(ConnectionError):
+        connection.sendall(data)
 
 
 def receive(connection: socket.socket, server: str) -> bytes:

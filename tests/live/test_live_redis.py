@@ -297,3 +297,37 @@ def test_a_blocked_reader_claims_an_entry_once_it_is_idle(live):
         return round(time.time() - began)
 
     assert outcomes(live, {"a": wait}, lambda run: run.results["a"]) == [1]
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.parametrize(
+    ("wait", "write"),
+    [
+        ("BLPOP reply 2", "SET reply done"),
+        ("BLMOVE reply other LEFT LEFT 2", "ZADD reply 1 done"),
+        ("BZPOPMIN reply 2", "RPUSH reply done"),
+        ("XREAD BLOCK 2000 STREAMS reply other 0 0", "SET reply done"),
+    ],
+)
+def test_a_key_of_another_type_does_not_wake_a_blocked_client(live, wait, write, protocol):
+    def send(command, delay):
+        time.sleep(delay)
+        began, client = time.time(), connect_redis(protocol=protocol, socket_timeout=None)
+        try:
+            return client.execute_command(*command.split()) or None, round(time.time() - began)
+        except redis.ResponseError as error:
+            return str(error).split()[0]
+
+    for delay, expected in ((0, (None, 2)), (2, "WRONGTYPE")):
+        actors = {"a": lambda delay=delay: send(wait, delay), "b": lambda: send(write, 1)}
+        assert outcomes(live, actors, lambda run: run.results["a"]) == [expected]
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.parametrize("sections", [(), ("all",), ("keyspace",)])
+def test_info_counts_the_current_keys(live, sections, protocol):
+    def count():
+        return connect_redis(protocol=protocol).info(*sections).get("db0", {"keys": 0})["keys"]
+
+    actors = {"a": count, "b": lambda: connect_redis().set("key", 1)}
+    assert outcomes(live, actors, lambda run: run.results["a"]) == [0, 1]

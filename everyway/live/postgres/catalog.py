@@ -10,7 +10,7 @@ from attrs import frozen
 from ..search.footprint import ANY
 from .functions import Function, UnknownFunctions
 from .snapshot import FIRST_USER_OID, RELATIONS
-from .sql import makes_random_choice
+from .sql import makes_random_choice, signals_session
 from .wire import Backend
 
 _FUNCTIONS = f"""
@@ -101,8 +101,8 @@ class Catalog:
     """Whether an operator, cast or type runs unknown code, which any statement might use."""
     locked_at_commit: dict[str, set[str]]
     """For a table with deferrable triggers, the tables whose rows these lock inside COMMIT, or ``ANY``."""
-    has_timeouts: bool
-    """Whether a role or database has a default for some timeout."""
+    sets_timeouts: bool
+    """Whether some function may set a timeout of its session."""
     setting_code: str
     """The source of the functions that may change settings of their session."""
     has_lasting_state: bool
@@ -111,6 +111,8 @@ class Catalog:
     """Whether some function may read tables with the snapshot of the statement that calls it."""
     random_code: frozenset[str]
     """The names of the functions and views that make a random choice, in lower case."""
+    signalling_code: frozenset[str]
+    """The names of those that cancel or end a session."""
     digest: dict[str, str]
 
     @classmethod
@@ -141,11 +143,12 @@ class Catalog:
             frozenset(relations["write"]),
             bool(relations["any"]),
             dict(locked),
-            bool(session.query("SELECT FROM pg_db_role_setting WHERE setconfig::text ~ '_timeout'")),
+            any("_timeout" in source.lower() for source in sources),
             "\n".join(filter(may_change_settings, sources)),
             any(map(leaves_lasting_state, sources)),
             bool(session.query(_STABLE_FUNCTIONS)),
             frozenset(name.lower() for name, text in definitions if makes_random_choice(text)),
+            frozenset(name.lower() for name, text in definitions if signals_session(text)),
             digest,
         )
 

@@ -7,7 +7,6 @@ back, so that their locks can be read; if they wrote, that commit is a further s
 
 from __future__ import annotations
 
-import re
 import signal
 import zlib
 from collections.abc import Generator, Iterable, Sequence
@@ -17,7 +16,6 @@ from ..errors import UnsupportedError
 from ..link import Client, Context, Job, Link, LinkStep
 from ..scenario import CHECK
 from ..search.footprint import Access
-from ..shim import MILLISECOND
 from . import sql, waiting
 from .catalog import leaves_lasting_state
 from .history import UNREADABLE, WRAPPING_BEGIN
@@ -25,6 +23,7 @@ from .locks import ALL_TABLES, LISTEN, NOTIFY, READ_ADVISORY, READ_ALL_TABLES, L
 from .row_order import LockingStatement
 from .sql import Category
 from .statements import Portal, Statements, count_rows
+from .timeouts import SessionTimeouts
 from .wire import (
     FLUSH,
     SYNC,
@@ -44,7 +43,6 @@ _FINAL = b"123TnCsI"
 _EXTENDED_ONLY = b"12n"
 """The answers that a client does not expect to a Query."""
 _ALREADY_IN_TRANSACTION = b"\0C25001\0"
-_UNITS = {"ms": 1, "s": 1000, "min": 60_000, "h": 3_600_000, "d": 86_400_000, "": 1}
 _GRANTED, _VICTIM = "gets the lock", "checks for a deadlock"
 _TIMED_OUT, _CANCELLED = "stops waiting for the lock", "is cancelled"
 _NO_STEP = (Category.LOCAL, Category.BEGIN)
@@ -80,10 +78,10 @@ class PostgresLink(Link):
         self._has_snapshot = False
         """Whether one of those has taken a snapshot, which fixes the isolation level."""
         self._prepared_in_step = -1
-        self._may_have_timeouts = False
+        self._may_set_timeouts = False
         self._is_reusable = True
-        self._timeouts: dict[str, int] = {}
-        self._last_active = execution.now
+        self._timeouts = SessionTimeouts()
+        self._idle_since = self._transaction_began = self._wait_began = execution.now
 
     # Parsing.
 
@@ -146,9 +144,10 @@ class PostgresLink(Link):
         if database not in store.databases and not store.has_changed_schema:
             raise UnsupportedError(f"an actor connected to the template database {database}.")
         catalog = store.catalogs.get(database)
-        self._may_have_timeouts = b"_timeout" in startup or catalog is None or catalog.has_timeouts
+        self._may_set_timeouts = catalog is None or catalog.sets_timeouts
         self._is_reusable = catalog is not None and not catalog.has_lasting_state
         self._backend.query(f"SET seed = {self._key / (1 << 30)}")
+        self._read_timeouts()
 
     def _adopt(self) -> None:
         if self._history == UNREADABLE:
@@ -166,6 +165,8 @@ class PostgresLink(Link):
                 self._statements.note_answer(portal, answers)
                 self._note_settings(portal)
         self._in_block = self._backend.status != b"I"
+        if self._may_set_timeouts:
+            self._read_timeouts()
 
     # Steps.
 
@@ -202,7 +203,7 @@ class PostgresLink(Link):
     def _note_settings(self, portal: Portal) -> None:
         text = portal.statement.sql
         text = portal.describe() if portal.parameters and "set_config" in text.lower() else text
-        self._may_have_timeouts |= "_timeout" in text.lower()
+        self._may_set_timeouts |= "_timeout" in text.lower()
         self._is_reusable &= not leaves_lasting_state(text)
 
     def _await_turn(self, portal: Portal, content: bytes | None, *, is_executed: bool = True) -> Job:
@@ -224,6 +225,11 @@ class PostgresLink(Link):
             self.execution.note(request=portal.describe)
         self._prepared_in_step = -1 if is_executed else self.execution.step_number
         text = self._statements.full_text(portal)
+        if self._locks.may_signal_session(text):
+            raise UnsupportedError(
+                f"{self.actor.name} calls pg_cancel_backend() or pg_terminate_backend(), which are not supported. "
+                f"To break a connection, use crashes= or losses=."
+            )
         if self.actor.name != CHECK and self._locks.may_make_random_choice(text):
             place = f"in its {sql.summarize(text)}"
             self.execution.differences.note(Difference.RANDOM_CHOICE, describe_choice(self.actor.name, place))
@@ -242,7 +248,7 @@ class PostgresLink(Link):
         self._statement_count += 1
         self.execution.stores.page.entropy = self._key << 32 | self._statement_count << 16 | 1
         can_ask = backend.status != b"E" and (self._in_block or not self._awaits_sync)
-        if self._may_have_timeouts and can_ask:
+        if self._may_set_timeouts and self._awaits_sync and can_ask:  # a pipeline may have a SET
             self._read_timeouts()
         if category is Category.END or self._has_snapshot:
             return
@@ -261,13 +267,25 @@ class PostgresLink(Link):
             self.execution.touch([READ_ALL_TABLES])
 
     def _read_timeouts(self) -> None:
-        for name in ("lock", "statement", "deadlock", "idle_in_transaction_session"):
-            [[setting]] = self._backend.query_aside(f"SHOW {name}_timeout")
-            number, unit = re.findall(r"(\d+)(\w*)", setting)[0]
-            self._timeouts[name] = int(number) * _UNITS[unit] * MILLISECOND
-        idle = self.execution.now - self._last_active
-        if self._in_block and 0 < self._timeouts["idle_in_transaction_session"] <= idle:
-            raise UnsupportedError("idle_in_transaction_session_timeout expired, which is not supported.")
+        if self._backend.status != b"E":
+            self._timeouts = SessionTimeouts.read(self._backend, self.execution.stores.postgres.version)
+            self._is_reusable &= not self._timeouts.idle_session  # the server would end it in the pool
+
+    def refuse_expiry(self, now: float) -> None:
+        """See ``Link``."""
+        if not self._is_connected or not (self.is_open or self._is_busy):
+            return
+        starts = {}
+        if self._in_block or self._awaits_sync or self._is_busy:
+            starts["transaction"] = self._transaction_began
+        if not self._is_busy:
+            starts["idle_in_transaction_session" if self._in_block else "idle_session"] = self._idle_since
+        for name, start in starts.items():
+            if 0 < getattr(self._timeouts, name) <= now - start:
+                raise UnsupportedError(
+                    f"{name}_timeout would end a session of {self.actor.name}, which is not supported. Raise the "
+                    f"setting for this test, and use crashes= or losses= to break the connection."
+                )
 
     def _simple_query(self, query: bytes) -> Job:
         portal = self._statements.note([query])
@@ -314,6 +332,7 @@ class PostgresLink(Link):
             ):
                 self._backend.query("BEGIN")
                 self._in_block = is_implicit = True
+                self._transaction_began = self.execution.now
             if category not in _NO_STEP:
                 self._before_statement(portal, category, is_last=True)
             self._note_settings(portal)
@@ -364,7 +383,6 @@ class PostgresLink(Link):
     def _after_statement(self, portal: Portal, category: Category, answers: list[bytes]) -> None:
         portal.note_types(answers)
         self._statements.note_answer(portal, answers)
-        self._last_active = self.execution.now
         self._note_error(answers)
         if category not in (
             *_NO_STEP,
@@ -397,6 +415,8 @@ class PostgresLink(Link):
             self.execution.note(answer=lambda: f"ERROR: {error}")
 
     def _after_ready(self) -> None:
+        if self._may_set_timeouts:
+            self._read_timeouts()
         self._in_block = self._backend.status != b"I"
         if not self._in_block and (self._has_statement or self._locks.held):
             self._end_transaction()
@@ -428,6 +448,8 @@ class PostgresLink(Link):
 
         execution, began = self.execution, self.execution.now
         self._is_busy = True
+        if not self._in_block and not self._awaits_sync:
+            self._transaction_began = began
         answers = yield from waiting.exchange(
             execution.stores.postgres,
             self._backend,
@@ -437,19 +459,19 @@ class PostgresLink(Link):
             execution.give_up,
         )
         self._is_busy = self._is_cancelled = False
-        execution.stores.page.now = execution.now
+        self._idle_since = execution.now
         return answers
 
     def _wait(self, began: int) -> Generator[LinkStep, None, None]:
         execution, store, pid = self.execution, self.execution.stores.postgres, self._backend.pid
-        execution.stores.page.now = execution.now
+        self._wait_began = execution.now
         if store.awaits_snapshot(pid):
             self._locks.held.add(ALL_TABLES)
         execution.touch(self._locks.before_wait())
         self._has_waited = True
         execution.note(answer=lambda: "waits for a lock")
-        starts = {"lock": execution.now, "statement": began}
-        ends = [start + self._timeouts[name] for name, start in starts.items() if self._timeouts.get(name)]
+        limits = [(execution.now, self._timeouts.lock), (began, self._timeouts.statement)]
+        ends = [start + timeout for start, timeout in limits if timeout]
         deadline, entropy = min(ends, default=None), execution.stores.page.entropy
 
         def reason() -> str:
@@ -459,18 +481,35 @@ class PostgresLink(Link):
                 return _GRANTED
             if deadline is not None and execution.now >= deadline:
                 return _TIMED_OUT
-            return _VICTIM if store.is_deadlocked(pid) else ""
+            return _VICTIM if execution.now >= self._deadlock_check and self._finds_deadlock() else ""
 
         waits_for = frozenset({*self._locks.held, READ_ADVISORY})
         yield LinkStep(
             "waits", "lock", is_server_side=True, enabled_as=reason, deadline=deadline, waits_for=waits_for
         )
         execution.stores.page.entropy = entropy + (1 << 15)
-        if reason() == _VICTIM:  # the server's own detector runs once deadlock_timeout has passed
+        if reason() == _VICTIM:
             execution.touch([ALL_TABLES])
-            execution.stores.page.now = execution.now + self._timeouts.get("deadlock", MILLISECOND)
         waiting.resume(self._backend, *([signal.SIGINT] if self._is_cancelled else []))
         self._is_cancelled = False
+
+    @property
+    def _deadlock_check(self) -> int:
+        """The time at which the server looks for a deadlock. It does so only once in each wait."""
+        return self._wait_began + self._timeouts.deadlock
+
+    def _finds_deadlock(self) -> bool:
+        """Return whether the session is on a cycle of waits that all began before its check."""
+        earlier = {link._backend.pid for link in self._peers() if link._wait_began <= self._deadlock_check}
+        return self.execution.stores.postgres.is_deadlocked(self._backend.pid, earlier)
+
+    def next_deadline(self) -> int | None:
+        """See ``Link``."""
+        deadline = super().next_deadline()
+        is_waiting = self._is_connected and self._is_busy
+        if is_waiting and self.execution.now < self._deadlock_check and self._finds_deadlock():
+            return min(self._deadlock_check, deadline or self._deadlock_check)
+        return deadline
 
     # Notifications.
 

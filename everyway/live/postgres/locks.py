@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ..search.footprint import ANY, Access, Mode
 from .snapshot import FIRST_USER_OID
-from .sql import makes_random_choice, mentions_any
+from .sql import makes_random_choice, mentions_any, signals_session
 from .store import PostgresStore
 
 ALL_TABLES = Access("postgres", ANY, Mode.EXCLUSIVE)
@@ -48,6 +48,11 @@ class LockTracker:
         """Return whether a statement draws a random number, itself or in a function or view that it names."""
         catalog = self._store.catalogs.get(self._database)
         return makes_random_choice(text) or (catalog is not None and mentions_any(text, catalog.random_code))
+
+    def may_signal_session(self, text: str) -> bool:
+        """Return whether a statement cancels or ends a session, itself or in a function or view that it names."""
+        catalog = self._store.catalogs.get(self._database)
+        return signals_session(text) or (catalog is not None and mentions_any(text, catalog.signalling_code))
 
     def after_statement(self) -> set[Access]:
         """Return the footprint of the latest statement, which is all that its transaction has locked so far."""

@@ -25,7 +25,6 @@ _SETTINGS = {
     "fsync": "off",
     "full_page_writes": "off",
     "log_min_messages": "fatal",
-    "deadlock_timeout": "1",  # in milliseconds; the scheduler moves the clock that far to get a victim
     # Background work and parallel plans would make schedules differ.
     "autovacuum": "off",
     "jit": "off",

@@ -43,6 +43,7 @@ _RANDOM_CHOICE = re.compile(
     r"(?i)\brandom(_normal)? ?\((?!\) ?:: ?text)|\bTABLESAMPLE\b"
     r"|ORDER BY [\w(]*(random|uuid_generate_v4)"
 )
+_SIGNALS_SESSION = re.compile(r'(?i)\bpg_(cancel|terminate)_backend"?\s*\(')
 _LOCKS_ROWS = re.compile(r"(?i)\b(INSERT|UPDATE|DELETE|MERGE|FOR (KEY )?SHARE)\b")
 _TAKES_NO_SNAPSHOT = re.compile(r"(?i)(LOCK|NOTIFY)\b")
 _WITH = re.compile(r"(?i)\bWITH\b")
@@ -103,6 +104,11 @@ def needs_block(sql: str) -> bool:
 def makes_random_choice(sql: str) -> bool:
     """Return whether a statement draws a random number, other than as the text of a token."""
     return bool(_RANDOM_CHOICE.search(mask(sql)))
+
+
+def signals_session(sql: str) -> bool:
+    """Return whether SQL cancels or ends a session. Literals count too, since DO and EXECUTE run them."""
+    return bool(_SIGNALS_SESSION.search(sql))
 
 
 def mentions_any(sql: str, names: frozenset[str]) -> bool:

@@ -61,9 +61,7 @@ class PostgresStore:
         self._possible_ddl: set[str] = set()
         self._idle: defaultdict[bytes, list[Backend]] = defaultdict(list)
         self._syntax: dict[str, bool] = {}
-        self._can_flush = (
-            int(server.admin().query("SHOW server_version_num")[0][0]) >= FIRST_VERSION_WITH_FLUSH
-        )
+        self.version = int(server.admin().query("SHOW server_version_num")[0][0])
         self._restore_written()
         self._write_counts = {name: self._read_write_counts(name) for name in databases}
 
@@ -94,13 +92,13 @@ class PostgresStore:
             self.server.admin().query_prepared("SELECT unnest(pg_safe_snapshot_blocking_pids($1))", pid)
         )
 
-    def is_deadlocked(self, pid: int) -> bool:
-        """Return whether a backend is on a cycle of waiting backends."""
+    def is_deadlocked(self, pid: int, among: set[int]) -> bool:
+        """Return whether a backend is on a cycle of waiting backends, all of which are ``among`` the given ones."""
         reached: set[int] = set()
         frontier = self.blockers(pid)
         while frontier and pid not in frontier:
             reached |= frontier
-            frontier = {further for one in frontier for further in self.blockers(one)} - reached
+            frontier = {further for one in frontier & among for further in self.blockers(one)} - reached
         return bool(frontier)
 
     def is_sleeping(self, pid: int) -> bool:
@@ -172,7 +170,7 @@ class PostgresStore:
     def _find_writes(self, name: str) -> list[int]:
         """Return all sequences, and the tables that were written since the last call, with or without a commit."""
         relations = self.databases[name].snapshot.relations
-        if not self._can_flush:
+        if self.version < FIRST_VERSION_WITH_FLUSH:
             return [oid for oid, one in relations.items() if one.kind in "rS"]
         for backends in self._idle.values():
             for backend in backends:

@@ -16,6 +16,7 @@ from contextlib import suppress
 from .. import procfs
 from ..errors import OutOfTimeError, UnsupportedError
 from ..link import LinkStep
+from ..sockets import send
 from .store import PostgresStore
 from .wire import Backend
 
@@ -40,7 +41,7 @@ def exchange(
         wait: yields the step that ends a wait, and resumes the backend.
         give_up: the time limit, as a value of ``time.monotonic()``.
     """
-    backend.socket.sendall(data)
+    send(backend.socket, data)
     answers: list[bytes] = []
     patience = FIRST_POLL_SECONDS
     while not is_complete(answers):

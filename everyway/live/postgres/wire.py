@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from ..errors import UnsupportedError
-from ..sockets import connect, receive
+from ..sockets import connect, receive, send
 
 Row = list[bytes | None]
 APPLICATION_NAME = "everyway.live"
@@ -151,7 +151,7 @@ class Backend:
 
     def exchange(self, data: bytes, *, until: bytes = b"Z", count: int = 1) -> list[bytes]:
         """Send messages, and return the answers up to the ``count``-th one of a type in ``until``."""
-        self.socket.sendall(data)
+        send(self.socket, data)
         answers: list[bytes] = []
         while count > 0:
             found = self.read()

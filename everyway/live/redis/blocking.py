@@ -61,15 +61,23 @@ class Blocking:
         ]
         return Blocking((*self.command[: -len(ids)], *ids), self.keys, self.timeout)
 
-    def would_answer(self, call: Call) -> bool:
-        """Return whether the server would answer now, with data or with an error."""
+    def would_answer(self, call: Call, *, is_blocked: bool) -> bool:
+        """Return whether the server would answer now, with data or with an error.
+
+        A key of another type is an error when the command arrives, but does not wake a client that ``is_blocked``.
+        """
         name = self.command[0].lower()
         if name == b"xread":
-            return call("XREAD", "COUNT", 1, "STREAMS", *self.command[-2 * len(self.keys) :]) is not None
+            replies = (call("XREAD", "COUNT", 1, "STREAMS", key, start) for key, start in self._streams())
+            return any(isinstance(reply, list) if is_blocked else reply is not None for reply in replies)
         if name == b"xreadgroup":
             if self.time_until_claim(call) == 0:
                 return True
             return any(start != b">" or self._has_undelivered(key, call) for key, start in self._streams())
+        if is_blocked:
+            return any(
+                call("TYPE", key) == (b"zset" if name.startswith(b"bz") else b"list") for key in self.keys
+            )
         return bool(call("EXISTS", *self.keys))
 
     def time_until_claim(self, call: Call) -> int | None:

@@ -36,6 +36,10 @@ _UNSUPPORTED = re.compile(
 )
 _SUBSCRIPTION = re.compile(r"[PS]?(UN)?SUBSCRIBE")
 _BARRIER = b"everyway-barrier"
+_POP_NOTHING = (b"BLPOP", _BARRIER, b"0")
+"""Gets the reply of a timeout, in the connection's version of the protocol."""
+_SECTIONS_WITH_KEYS = frozenset({b"keyspace", b"default", b"all", b"everything"})
+_KEYSPACE = re.compile(rb"# Keyspace\r\n(?:db.*\n)*")
 _CLIENT_ID = re.compile(rb"(\$2\r\nid\r\n:)\d+")
 
 
@@ -50,6 +54,10 @@ def _name(command: Command) -> str:
 
 def _is_about_scripts(name: str) -> bool:
     return name.startswith("SCRIPT") or RUNS_SCRIPT.fullmatch(name) is not None
+
+
+def _counts_keys(info: Command) -> bool:
+    return not info[1:] or not _SECTIONS_WITH_KEYS.isdisjoint(map(bytes.lower, info[1:]))
 
 
 def _describe(commands: Iterable[Command]) -> str:
@@ -109,7 +117,7 @@ class RedisLink(Link):
             self._answer(self._call(command).raw)
         elif name == "QUIT":
             self._answer(b"+OK\r\n")
-        elif _LOCAL.fullmatch(name) or (name == "INFO" and b"keyspace" not in map(bytes.lower, command)):
+        elif _LOCAL.fullmatch(name) or (name == "INFO" and not _counts_keys(command)):
             self.actor.has_requested |= name == "PING"  # no step, but the actor did reach this server
             self._answer(self._run_local(name, command))
         elif _SUBSCRIPTION.fullmatch(name):
@@ -124,13 +132,23 @@ class RedisLink(Link):
             self._queued = []
         elif name in ("DISCARD", "UNWATCH"):
             self._queued, self._watched = None, frozenset()
-        reply = self._call(command).raw
-        # The client's id and the server's statistics would differ in every schedule.
         if name == "INFO":
-            return self.execution.stores.redis.frozen_replies.setdefault(reply[:1] + encode(command), reply)
-        if name == "CLIENT ID":
+            return self._info(command).raw
+        reply = self._call(command).raw
+        if name == "CLIENT ID":  # the real one would differ in every schedule
             return b":%d\r\n" % self.number
         return _CLIENT_ID.sub(rb"\g<1>%d" % self.number, reply) if name == "HELLO" else reply
+
+    def _info(self, command: Command) -> Frame:
+        """Return the reply to INFO with the current keyspace. The other statistics keep their first values."""
+        reply = self._call(command)
+        if isinstance(reply.value, ErrorReply):
+            return reply
+        kind = reply.raw[:1]
+        text = self.execution.stores.redis.frozen_replies.setdefault(kind + encode(command), reply.value)
+        if keyspace := _KEYSPACE.search(reply.value):
+            text = _KEYSPACE.sub(keyspace[0], text)
+        return Frame(text, b"%s%d\r\n%s\r\n" % (kind, len(text), text))
 
     def _run(self, name: str, command: Command) -> Job:
         execution, store, actor = self.execution, self.execution.stores.redis, self.actor.name
@@ -156,7 +174,7 @@ class RedisLink(Link):
         with ExitStack() as stack:
             is_script = any(map(RUNS_SCRIPT.fullmatch, names))
             observed = stack.enter_context(monitoring(store.server.socket_path)) if is_script else []
-            reply = self._call(command)
+            reply = self._info(command) if name == "INFO" else self._call(command)
         footprint = frozenset(access for one in (*commands, *observed) for access in self._footprint(one))
         for one, full in zip(names, commands, strict=True):
             if _is_about_scripts(one):
@@ -247,9 +265,12 @@ class RedisLink(Link):
         def call(*command: Any) -> Any:
             return self._call(command).value
 
+        def would_answer() -> bool:
+            return blocking.would_answer(call, is_blocked=self.blocked_since is not None)
+
         def label() -> str:
             is_over = not self.is_open or (deadline is not None and execution.now >= deadline)
-            return _name(blocking.command) if is_over or blocking.would_answer(call) else ""
+            return _name(blocking.command) if is_over or would_answer() else ""
 
         if blocking.reads_from_now:
             yield LinkStep("starts to wait for a stream", "XREAD")
@@ -257,14 +278,20 @@ class RedisLink(Link):
             blocking = blocking.with_current_ids(call)
         self._blocking = blocking
         yield self._step([blocking.command], enabled_as=label, deadline=deadline, waits_for=waits_for)
-        self._blocking = self.blocked_since = None
         if self.is_open:
-            self._call((b"MULTI",))
-            self._call(blocking.command)
-            result = self._call((b"EXEC",))
-            reply = Frame(result.value[0], result.raw[4:]) if result.raw.startswith(b"*1\r\n") else result
+            has_timed_out = not would_answer()
+            reply = self._call_without_blocking(blocking.command)
+            if has_timed_out and reply.raw.startswith(b"-WRONGTYPE"):
+                reply = self._call_without_blocking(_POP_NOTHING)
             self._record([(blocking.command, reply.value)])
             self._finish(reply, self._footprint(blocking.command))
+        self._blocking = self.blocked_since = None
+
+    def _call_without_blocking(self, command: Command) -> Frame:
+        self._call((b"MULTI",))
+        self._call(command)
+        result = self._call((b"EXEC",))
+        return Frame(result.value[0], result.raw[4:]) if result.raw.startswith(b"*1\r\n") else result
 
     def next_deadline(self) -> int | None:
         """See ``Link``."""
