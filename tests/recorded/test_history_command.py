@@ -354,3 +354,10 @@ def test_a_queue_has_no_reads_of_nil(everyway, tmp_path):
     (tmp_path / "h").write_text(script("0 enqueue 1; 1 dequeue nil"))
     complaint = everyway.complaint("history", tmp_path / "h", "--object", "queue", "--nil-matches-any")
     assert "applies to reads, and a queue has none" in complaint
+
+
+@pytest.mark.parametrize("comment", ["# a run", "// a run\n// of today", "/* a run */"])
+@pytest.mark.parametrize("indent", [None, 2])
+def test_a_comment_before_json_is_blamed_on_its_own_line(comment, indent):
+    with pytest.raises(UsageError, match="h, line 2: JSON and EDN have no such comment"):
+        read_history("h", f"\n{comment}\n{json.dumps(events(2), indent=indent)}", "cas-register")

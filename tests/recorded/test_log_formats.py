@@ -1,9 +1,11 @@
 """Every log format gives the right verdict on a correct and on a faulty run of two-phase commit."""
 
+import bz2
 import gzip
 import io
 import json
 import logging
+import lzma
 import random
 
 import pytest
@@ -216,7 +218,90 @@ def otlp_log_records(steps):
     return otlp_json(encoder.encode_logs(exporter.get_finished_logs()))
 
 
+def otlp_batch(lines, start=0, unit=1_000_001, **fields):
+    """Return an export of the collector's file receiver, which puts each line into a body."""
+    records = [
+        {"observedTimeUnixNano": str(1_740_000_000 * 10**9 + index * unit), "body": {"stringValue": line}}
+        | fields
+        for index, line in enumerate(lines, start)
+    ]
+    return json_lines([{"resourceLogs": [{"resource": None, "scopeLogs": [{"logRecords": records}]}]}])
+
+
+@log_format
+def otlp_bodies_with_json_and_null_fields(steps):
+    return otlp_batch(map(json.dumps, steps), attributes=None, timeUnixNano=None, eventName=None)
+
+
+@log_format
+def otlp_bodies_with_logfmt(steps):
+    return otlp_batch(" ".join(f"{key}={value}" for key, value in flat(step).items()) for step in steps)
+
+
+@log_format
+def otlp_bodies_with_lines_of_docker(steps):
+    return otlp_batch(json.dumps({"log": json_lines([step]), "stream": "stdout"}) for step in steps)
+
+
+@log_format
+def otlp_bodies_with_the_node_in_an_attribute(steps):
+    def node(step):
+        return [{"key": "node", "value": {"stringValue": step["node"]}}]
+
+    return "".join(
+        otlp_batch([json.dumps(without(step, "node"))], index, attributes=node(step))
+        for index, step in enumerate(steps)
+    )
+
+
+@log_format
+def otlp_logs_resent_in_another_batch(steps):
+    lines = list(map(json.dumps, steps))
+    return otlp_batch(lines[:3]) + otlp_batch(lines[1:], start=1)
+
+
+def test_equal_log_records_are_dropped_only_if_they_must_be_copies(tmp_path):
+    lines = list(map(json.dumps, CORRECT))
+    in_milliseconds = otlp_batch(lines, unit=10**6) + otlp_batch(lines[:1], unit=10**6)
+    assert outcome_of(in_milliseconds, tmp_path) is Outcome.UNKNOWN
+    in_one_batch = otlp_batch(lines[:1] * 2, timeUnixNano="1740000000123456789", observedTimeUnixNano="0")
+    assert outcome_of(in_one_batch, tmp_path) is Outcome.VIOLATED
+
+
+def spans_with_events(steps):
+    trace = pytest.importorskip("opentelemetry.sdk.trace")
+    for index, step in enumerate(steps):
+        provider = trace.TracerProvider(resource=resource(step["node"]), shutdown_on_exit=False)
+        span = provider.get_tracer("shop").start_span("POST /rpc")
+        span.add_event(step["event"], without(flat(step), "node", "event"), timestamp=10**18 + 2_000 * index)
+        span.record_exception(ValueError("P1 did not receive commit"))
+        span.end()
+        yield span
+
+
+@log_format
+def otlp_span_events_resent(steps):
+    return otlp_spans(list(spans_with_events(steps))) * 2
+
+
+@log_format
+def console_span_events(steps):
+    return "".join(span.to_json() + "\n" for span in spans_with_events(steps))
+
+
 # Layouts of other loggers, and wrappers
+
+
+@log_format
+def steps_with_the_keys_of_wrappers(steps):
+    others = [
+        {"resource": "orders/7", "attributes": {"size": 1}},
+        {"resource": {"attributes": {}}, "attributes": {}, "body": "", "severity_number": 9},
+        {"resourceLogs": 3},
+        {"log": "wal-7", "stream": "orders"},
+        {"text": "", "record": {"id": 7}},
+    ]
+    return json_lines(step | others[index % len(others)] for index, step in enumerate(steps))
 
 
 @log_format
@@ -383,6 +468,13 @@ def test_a_correct_run_is_explained_and_a_faulty_run_is_not(name, tmp_path):
     for steps, expected in ((CORRECT, (Outcome.HOLDS, 7, 7)), (FAULTY, (Outcome.VIOLATED, 6, 7))):
         report = explain_logs(TwoPhaseCommit(), [save(FORMATS[name](steps), tmp_path)])
         assert (report.outcome, report.explained, report.lines) == expected
+
+
+@pytest.mark.parametrize("compress", [bz2.compress, lzma.compress])
+def test_a_file_with_another_compression_is_not_skipped(compress, tmp_path):
+    files = {"run.log": json_lines(FAULTY[:-1]), "later.log.z": compress(json_lines(FAULTY[-1:]).encode())}
+    with pytest.raises(UsageError, match="the file is compressed, but not with gzip"):
+        outcome_of(files, tmp_path)
 
 
 def test_standard_input_and_show_steps():

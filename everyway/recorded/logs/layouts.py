@@ -92,7 +92,7 @@ def decompress_subscription(values: dict[str, Any]) -> Any:
 
 def flatten(values: dict[str, Any]) -> dict[str, Any]:
     """Return a logger's record with the caller's values at the top level, and with normalized keys."""
-    if "text" in values and isinstance(loguru := values.get("record"), dict):
+    if "text" in values and not has_event(values) and isinstance(loguru := values.get("record"), dict):
         time = loguru["time"].get("repr") if isinstance(loguru.get("time"), dict) else None
         values = {"msg": loguru.get("message"), "time": time, "extra": loguru.get("extra")}
     elif "short_message" in values:  # GELF

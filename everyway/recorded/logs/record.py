@@ -38,6 +38,8 @@ class Record:
     """The keys that lead to it within an export."""
     parents: tuple[Any, ...] = ()
     """The objects around it, innermost first, which ``--field`` can still read."""
+    may_be_copy: bool = False
+    """Whether an earlier batch of its exporter has an equal record, which may have been sent again."""
 
     @property
     def place(self) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import gzip
 import io
 import json
+import re
 import sys
 import zlib
 from collections.abc import Iterable, Iterator
@@ -16,6 +17,8 @@ from everyway.language import UsageError
 from .memory import InputBudget
 
 CHUNK_BYTES = 4 << 20
+_OTHER_ARCHIVES = re.compile(rb"BZh[1-9]1AY&SY|\xfd7zXZ|\x28\xb5\x2f\xfd|PK\x03\x04")
+"""The starts of files of bzip2, xz, Zstandard and ZIP."""
 
 
 def read_sources(paths: Iterable[Path | str]) -> Iterator[tuple[str, str]]:
@@ -45,7 +48,9 @@ def _read_all(stream: IO[bytes] | gzip.GzipFile) -> bytes:
 
 
 def decode(data: bytes, name: str) -> str:
-    """Return the text of a file with Unix line ends; raise ``UsageError`` if it is damaged gzip."""
+    """Return the text of a file with Unix line ends; raise ``UsageError`` if it cannot be decompressed."""
+    if _OTHER_ARCHIVES.match(data):
+        raise UsageError(f"{name}: the file is compressed, but not with gzip. Decompress it first.")
     if data.startswith(b"\x1f\x8b"):
         try:
             data = _read_all(gzip.GzipFile(fileobj=io.BytesIO(data)))

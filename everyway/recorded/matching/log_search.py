@@ -52,6 +52,8 @@ from .comparison import Agreement, Comparison
 LOCAL_KINDS = frozenset({Kind.TIMEOUT, Kind.CHOICE, Kind.RESTART, Kind.CRASH})
 """The kinds of steps that depend on nothing but the node's own state."""
 STEPS = frozenset({Kind.DELIVERY, Kind.TIMEOUT, Kind.CHOICE, Kind.SUSPICION})
+MAX_BACKLOG = 16
+"""A node with more messages in flight to it moves first. Without times, nodes take turns of this many lines."""
 Step = tuple[Action, World]
 
 
@@ -212,6 +214,10 @@ class _Move:
 Trail = tuple[Any, "_Move"] | None
 
 
+def _has_backlog(state: _State, node: int) -> bool:
+    return state.world.mailboxes[node].count > MAX_BACKLOG
+
+
 class LogSearch:
     """One search for a run that explains logs.
 
@@ -332,7 +338,7 @@ class LogSearch:
             if self.visited >= last or time.monotonic() > self._deadline:
                 return False
             following = []
-            moves = self._moves(state)
+            moves = self._moves(state, drains=rng is None)
             for move in moves if rng is None else self._shuffle(moves, rng):
                 if move.key in sleep_set:
                     continue
@@ -372,11 +378,14 @@ class LogSearch:
         """Return a line of a node; None after the last one."""
         return self.logs[i][at] if at < len(self.logs[i]) else None
 
-    def _moves(self, state: _State) -> list[_Move]:
-        """Return the moves that must be explored, the most likely first."""
+    def _moves(self, state: _State, *, drains: bool) -> list[_Move]:
+        """Return the moves that must be explored, the most likely first.
+
+        With ``drains``, a persistent set is preceded by the matching moves of the nodes that have a backlog.
+        """
         found: list[_Move] = []
-        waiting = [(line.when, i, line) for i, at in enumerate(state.at) if (line := self.next_line(i, at))]
-        for _, i, line in sorted(waiting, key=lambda one: one[:2]):
+        waiting = [(i, line) for i, at in enumerate(state.at) if (line := self.next_line(i, at))]
+        for i, line in sorted(waiting, key=lambda one: self._priority(state, *one)):
             moves = list(self._matching_moves(state, i, line))
             may_miss_steps = self._may_miss_steps(state, i, line)
             if len(moves) > 1:
@@ -388,7 +397,9 @@ class LogSearch:
                     bool(moves) and all(move.is_identified for move in moves)
                 )
                 if is_persistent and not (self._is_process[i] or self._sees_crashes or self._has_connections):
-                    return moves
+                    return [
+                        one for one in found if drains and one.explains and _has_backlog(state, one.node)
+                    ] + moves
             found += moves
             if may_miss_steps:
                 found += self._unlogged_moves(state.world, i)
@@ -402,6 +413,14 @@ class LogSearch:
                     found += self._unlogged_moves(state.world, i)
         found.sort(key=lambda move: not move.explains)
         return found
+
+    def _priority(self, state: _State, i: int, line: Line) -> tuple[bool, float, float]:
+        """Return the smallest value for the node that should move next.
+
+        Each state holds all messages in flight, so a sender that ran far ahead would make the search quadratic.
+        """
+        progress = (state.at[i] - state.at[i] % MAX_BACKLOG) / len(self.logs[i])
+        return not _has_backlog(state, i), line.when, progress
 
     def _may_miss_steps(self, state: _State, i: int, line: Line) -> bool:
         """Return whether steps may be missing from a node's log before a line."""
