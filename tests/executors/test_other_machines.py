@@ -32,6 +32,7 @@ pytestmark = pytest.mark.slow
 @frozen
 class Cluster:
     address: str
+    scheduler: subprocess.Popen[bytes]
     workers: list[subprocess.Popen[bytes]]
 
 
@@ -45,12 +46,12 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
         return subprocess.Popen([dask, kind, *options, *others], cwd=tmp_path, stderr=subprocess.DEVNULL)
 
     scheduler = started("scheduler", "--port", "0", "--host", "127.0.0.1")
-    workers = [started("worker", "--nthreads", "1", "--no-nanny") for _ in range(2)]
+    workers = [started("worker", "--nthreads", "4", "--no-nanny") for _ in range(2)]
     try:
         while not (where.exists() and where.read_text()):
             assert scheduler.poll() is None
             time.sleep(0.1)
-        yield Cluster(json.loads(where.read_text())["address"].replace("tcp", "dask"), workers)
+        yield Cluster(json.loads(where.read_text())["address"].replace("tcp", "dask"), scheduler, workers)
     finally:
         for process in (*workers, scheduler):
             process.kill()
@@ -82,6 +83,23 @@ def test_a_worker_that_dies_loses_nothing(cluster: Cluster) -> None:
 
     found = strength(transfer.Careful(), within="300s", workers=cluster.address, on_progress=kill_one)
     assert (len(found.noticed), len(found.unnoticed)) == (3, 6)
+
+
+def test_a_lost_scheduler_is_a_usage_error(cluster: Cluster) -> None:
+    def kill_scheduler(run: Any) -> None:
+        if run.attempts:
+            cluster.scheduler.kill()
+
+    with pytest.raises(UsageError, match=r"the connection to the Dask scheduler at \S+ was lost"):
+        strength(TwoPhaseCommit(), within="300s", workers=cluster.address, on_progress=kill_scheduler)
+
+
+def test_a_scheduler_without_workers_is_refused(cluster: Cluster) -> None:
+    for worker in cluster.workers:
+        worker.kill()
+        worker.wait()
+    with pytest.raises(UsageError, match="has no worker"):
+        climb(transfer.Transfer(), workers=cluster.address)
 
 
 def test_the_result_is_the_same_under_mpi() -> None:
@@ -122,7 +140,8 @@ def test_a_worker_imports_a_model_again_after_it_was_edited(
     monkeypatch.setattr(sys, "path", [str(tmp_path), *sys.path])
     call = pickle.dumps((importlib.import_module("travelled").answer, (), {}))
     answers = [
-        run_with_sources({"travelled.py": f"def answer(): return {number}"}, call) for number in (1, 1, 2, 1)
+        run_with_sources({"travelled.py": b"def answer(): return %d" % number}, call)
+        for number in (1, 1, 2, 1)
     ]
     monkeypatch.delitem(sys.modules, "travelled")
     assert answers == [1, 1, 2, 1]
@@ -181,4 +200,13 @@ def test_a_module_whose_file_was_deleted_is_not_sent(monkeypatch, tmp_path):
         module = types.ModuleType(name)
         module.__file__ = str(tmp_path / f"{name}.py")
         monkeypatch.setitem(sys.modules, name, module)
-    assert sources_of(type("Model", (), {"__module__": "kept"})) == {"kept.py": "SIZE = 2\n"}
+    assert sources_of(type("Model", (), {"__module__": "kept"})) == {"kept.py": b"SIZE = 2\n"}
+
+
+def test_a_worker_reads_a_module_in_its_declared_encoding(monkeypatch, tmp_path):
+    (tmp_path / "accented.py").write_bytes("# coding: latin-1\ndef name(): return 'entrée'".encode("latin-1"))
+    monkeypatch.syspath_prepend(tmp_path)
+    call = pickle.dumps((importlib.import_module("accented").name, (), {}))
+    answer = run_with_sources(sources_of(type("Model", (), {"__module__": "accented"})), call)
+    del sys.modules["accented"]
+    assert answer == "entrée"

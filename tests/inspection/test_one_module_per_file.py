@@ -92,7 +92,7 @@ def test_a_later_import_gets_the_module_that_was_loaded_by_path():
     save("dial_models/dials.py", MODEL)
     module = file_module("dial_models/dials.py")
     assert importlib.import_module("dial_models.dials") is module
-    assert "class Dial" not in sources_of(module.Panel)["dial_models/dials.py"]  # a cluster gets one copy
+    assert b"class Dial" not in sources_of(module.Panel)["dial_models/dials.py"]  # a cluster gets one copy
 
 
 def test_projects_with_the_same_file_names_stay_apart():

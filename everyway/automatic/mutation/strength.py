@@ -7,10 +7,11 @@ original, step by step. Either a run shows a difference, and the mutant is undet
 from __future__ import annotations
 
 import math
+import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Executor
+from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import suppress
 from functools import lru_cache
 from typing import Any
@@ -169,6 +170,10 @@ class MutationRun:
         self.mutants = mutants_of(model)
         self._model, self._template, self._faults, self._known = model, template, faults, broken
         self._on_progress, self._max_memory = on_progress, max_memory
+        if isinstance(
+            executor, ThreadPoolExecutor
+        ):  # a thread could still have a mutant applied after the end
+            executor = None
         self._workers: Workers[_Task, MutantResult | AbortedError | None] = Workers(
             run_mutant, executor, self._report
         )
@@ -259,20 +264,23 @@ def _interleave(mutants: Sequence[Mutant]) -> list[int]:
     return [number for _, number in sorted(order)]
 
 
+_mutation_lock = threading.Lock()
+"""A mutant changes the model for the whole process, and a Dask worker runs tasks in several threads."""
+
+
 def run_mutant(
     task: _Task, on_progress: Callable[..., None] | None = None
 ) -> MutantResult | AbortedError | None:
     """Try one mutant; return None if its code cannot be run, and the error if it ran out of time or memory."""
-    deadline = time.monotonic() + seconds_left(task.seconds, task.deadline)
-    try:
-        return run_until(
-            deadline,
-            lambda: _run_mutant(task, on_progress or raise_if_interrupted),
-            abort_condition(task.max_memory),
-        )
-    except (AbortedError, MemoryError):
-        pass
-    clear_cache()
+    with _mutation_lock:
+        deadline = time.monotonic() + seconds_left(task.seconds, task.deadline)
+        with suppress(AbortedError, MemoryError):
+            return run_until(
+                deadline,
+                lambda: _run_mutant(task, on_progress or raise_if_interrupted),
+                abort_condition(task.max_memory),
+            )
+        clear_cache()
     release_freed_memory()
     return AbortedError()
 
