@@ -230,3 +230,20 @@ def test_endless():
     log_growth(GrowthNote(Growth("n", 4, "3", parts=(GrowingPart("n", (0, 1, 2, 3)),)), None))
 """
     session(source).stderr.fnmatch_lines(["everyway: n keeps growing, * add bound={'n': 3}"])
+
+
+@pytest.mark.skipif(not hasattr(pytest, "Subtests"), reason="needs pytest 9")
+def test_subtests_do_not_share_a_diagram(session):
+    result = session(
+        """
+def test_sizes(subtests):
+    for participants in (2, 3):
+        with subtests.test():
+            assert_holds(TwoPhaseCommit(participants=participants), "non-blocking", crashes=1)
+""",
+        "--everyway-diagrams",
+        "pictures",
+    )
+    paths = list((session.path / "pictures").iterdir())
+    assert len({path.read_bytes() for path in paths}) == 2
+    assert all(str(path) in result.outlines for path in paths)
