@@ -78,7 +78,7 @@ def format_in_full(value: Any, *, quotes_literals: bool = False) -> str:
     if quotes_literals and type(value) is str and _LITERAL.fullmatch(value):
         return repr(value)
     if type(value) in (int, str):  # most items of a large value
-        return str(value) or "''"
+        return shown(value) or "''"
     if isinstance(value, Node):
         return value.id
     format_item = partial(format_in_full, quotes_literals=True) if quotes_literals else format_in_full

@@ -82,7 +82,10 @@ def shown(value: Any) -> str:
     '{P1, P2}'
     """
     if type(value) in (int, str):  # most items of a large value
-        return str(value)
+        try:
+            return str(value)
+        except ValueError:  # Python limits the decimal digits of an integer
+            return hex(value)
     if value is None:
         return "none"
     if isinstance(value, bool):

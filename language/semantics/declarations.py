@@ -31,6 +31,7 @@ MAX_NODES = 1_000
 @about_member("nodes")
 def read_starts(protocol: Protocol) -> list[dict[NodeId, Node]]:
     """Return the nodes of each initial state, with their ids set."""
+    _refuse_huge_size(protocol)
     starts = [_name_nodes(protocol, start) for start in _starts(protocol)]
     first = starts[0]
     names = tuple(first)
@@ -41,6 +42,27 @@ def read_starts(protocol: Protocol) -> list[dict[NodeId, Node]]:
                 f"in the same order."
             )
     return starts
+
+
+def _refuse_huge_size(protocol: Protocol) -> None:
+    """Refuse a parameter that gives too many nodes, without building them: try two smaller values instead."""
+    values = {one.name: getattr(protocol, one.name) for one in protocol.parameters()}
+    huge = [name for name, value in values.items() if type(value) is int and value > 2 * MAX_NODES]
+    if not huge:
+        return
+
+    def count_nodes(value: int) -> int:
+        return len(_starts(with_fields(protocol, dict.fromkeys(huge, value)))[0])
+
+    try:
+        is_too_large = MAX_NODES < count_nodes(MAX_NODES + 1) < count_nodes(MAX_NODES + 2)
+    except Exception:  # the model may reject the smaller values in any way
+        return
+    if is_too_large:
+        raise UsageError(
+            f"{title_of(protocol)} has more nodes than the limit of {MAX_NODES:,}. "
+            f"Choose a smaller value for {' or '.join(huge)}."
+        )
 
 
 def _starts(protocol: Protocol) -> list[Mapping[NodeId, Node]]:

@@ -16,9 +16,10 @@ from everyway import (
     at_most,
     check,
     durable,
+    parameter,
     timeout,
 )
-from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.models.two_phase_commit import Participant, TwoPhaseCommit
 
 
 @frozen
@@ -85,3 +86,26 @@ def test_a_large_system_is_partitioned_only_at_named_nodes():
 def test_too_many_nodes_are_refused():
     with pytest.raises(UsageError, match="2pc has 1,001 nodes, but the limit is 1,000"):
         System(TwoPhaseCommit(participants=1000))
+
+
+@frozen
+class Fleet(Protocol):
+    ships: int = parameter(1)
+    sunk: int = parameter(0)
+    cargo: int = parameter(0)
+
+    def nodes(self):
+        assert self.ships < 10**6, "these nodes would exhaust the memory"
+        return {f"S{number}": Participant(coordinator="S0") for number in range(self.ships - self.sunk)}
+
+
+def test_a_huge_size_is_refused_before_its_nodes_are_built():
+    with pytest.raises(
+        UsageError, match=r"more nodes than the limit of 1,000\. Choose a smaller value for ships"
+    ):
+        System(Fleet(ships=10**9))
+
+
+@pytest.mark.parametrize("model", [Fleet(cargo=10**9), Fleet(ships=5001, sunk=5000)])
+def test_a_huge_parameter_that_gives_few_nodes_is_accepted(model):
+    assert System(model).roster.names == ("S0",)
