@@ -22,6 +22,8 @@ from .databases.postgres.session import PostgresSession
 class Postgres(Engine):
     """Runs an adapter on PostgreSQL."""
 
+    overlap_advice = "Check them with everyway.live (`everyway learn live`), or make all calls SERIALIZABLE"
+
     @asynccontextmanager
     async def open(self, content: Content | None) -> AsyncIterator[PostgresSession]:
         """Open a session on a database with this content; if that is None, with the content that the schema creates."""

@@ -267,12 +267,17 @@ def test_calls_that_await_on_one_connection_are_not_serializable():
     db = sqlite(AsyncAccounts, SCHEMA, connect=aiosqlite.connect)
 
     async def in_turn(db):
-        await take_from_nobody(db)
+        await open_again(db)  # it rolls back
         await take_from_nobody(db)
 
     async def at_once(db):
+        await asyncio.gather(open_again(db), take_from_nobody(db))
+
+    async def single_statements(db):
         await asyncio.gather(take_from_nobody(db), take_from_nobody(db))
 
+    assert findings({"a": client(single_statements, db="db"), "db": db}) == {}
+    db = sqlite(AsyncAccounts, SCHEMA, connect=aiosqlite.connect)
     assert findings({"a": client(in_turn, db="db"), "db": db}) == {}
     assert list(findings({"a": client(at_once, db="db"), "db": db})) == ["database-calls-serial"]
     nodes = {"a": client(in_turn, db="db"), "b": client(in_turn, db="db"), "db": db}

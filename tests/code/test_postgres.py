@@ -152,7 +152,7 @@ async def serializable(url):
 @pytest.mark.parametrize(
     ("customer", "count", "connect", "codes"),
     [
-        (open_one, 2, None, ["database-calls-serial"]),
+        (open_one, 2, None, []),
         (open_one, 2, serializable, []),
         (visit_twice, 1, serializable, ["database-clock-still", "database-ids-fixed"]),
         (forget, 1, serializable, ["database-writes-rolled-back"]),

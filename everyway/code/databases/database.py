@@ -18,7 +18,7 @@ from everyway.language.node import Node, Server
 from everyway.language.step import Step
 from everyway.support.naming import enumerated
 
-from .engine import FROZEN_TIME, DatabaseState, Engine
+from .engine import FROZEN_TIME, DatabaseState, Engine, Observations
 from .interruptions import reraising_interruptions
 from .sqlite.engine import SQLite
 
@@ -60,11 +60,12 @@ class Database(Process):
             if isinstance(node, Database) and node.engine == self.engine
         ]
         weak = sorted({text for one in seen for text in one.weak_isolation})
-        if weak and self._calls_may_overlap(nodes):
+        compound = _compound_methods(seen)
+        if weak and compound and self._calls_may_overlap(nodes):
             yield _assumption(
                 "database-calls-serial",
-                f"calls to {self.id} ran one at a time, so isolation anomalies were not explored: they can overlap, "
-                f"and ran {enumerated(weak)}, not as SERIALIZABLE transactions",
+                f"calls to {self.id} ran one at a time, but they can overlap {enumerated(weak)}, and races inside "
+                f"{enumerated(compound)} were not explored. {self.engine.overlap_advice}",
             )
         if any(one.reads_clock for one in seen):
             yield _assumption(
@@ -128,6 +129,13 @@ class Database(Process):
 
     def __str__(self) -> str:
         return str(self.state)
+
+
+def _compound_methods(seen: Sequence[Observations]) -> list[str]:
+    """Return the methods that are not known to be atomic without SERIALIZABLE."""
+    tables = {table for one in seen for table in one.tables_with_several_rows}
+    methods = {method for one in seen for method, table in one.changes_without_key if table in tables}
+    return sorted(methods.union(*(one.compound_methods for one in seen)))
 
 
 def _assumption(code: str, text: str) -> Finding:

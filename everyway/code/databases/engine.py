@@ -76,6 +76,11 @@ class Observations:
         self.bypasses_row_security = False
         self.weak_isolation: set[str] = set()
         """Descriptions of the ways in which calls had weaker isolation than SERIALIZABLE."""
+        self.compound_methods: set[str] = set()
+        """The methods that are not known to be atomic under such isolation."""
+        self.changes_without_key: set[tuple[str, str]] = set()
+        """Pairs of a method and a table. The method is atomic unless the table is in ``tables_with_several_rows``."""
+        self.tables_with_several_rows: set[str] = set()
         self.uncommitted: set[str] = set()
         """Methods whose writes were rolled back because they did not commit."""
         self.unknown_types: set[str] = set()
@@ -143,6 +148,8 @@ class Engine(ABC):
     """
 
     _is_compared_exactly = True
+    overlap_advice: str
+    """What to do about calls that can overlap and are not atomic."""
 
     def __init__(
         self, adapter: Callable[..., Any], schema: str, connect: Callable[..., Any], url: str = ""

@@ -29,6 +29,7 @@ _BODIES = {
     },
 }
 """The new body of each function of PostgreSQL, pgcrypto or uuid-ossp."""
+REPLACED_FUNCTIONS = tuple(_BODIES)
 
 
 def install(admin: Any) -> None:

@@ -15,6 +15,7 @@ from everyway.language import ModelError, UsageError
 from everyway.support.naming import enumerated
 
 from . import functions as postgres_functions
+from .atomic import AtomicStatements
 from .catalog import LARGE_OBJECTS, Catalog
 from .cleanup import ADMIN_SETTINGS
 from .cluster import Cluster, cluster_at, import_psycopg
@@ -92,6 +93,7 @@ class Template:
             )
             self._make_deterministic(admin)
             self.catalog = Catalog(admin)
+            self.atomic_statements = AtomicStatements(admin)
 
     def _make_deterministic(self, admin: Any) -> None:
         """Disable features that would make a call depend on the connection or on background work."""

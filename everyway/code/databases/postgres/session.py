@@ -21,6 +21,7 @@ from everyway.code.messages import Failure, Request, Result
 from everyway.language import EverywayError, ModelError, UsageError
 from everyway.postgres.lexer import stop_clock
 
+from .atomic import plain_name
 from .drivers import Driver, driver_for
 from .functions import real_clock_error, refuse_clock_literals
 from .schema import INSUFFICIENT_PRIVILEGE
@@ -132,12 +133,27 @@ class PostgresSession:
         transactions = []
         for driver, default in zip(self._drivers, defaults, strict=True):
             transactions += await self._finish_call(driver, request.method, default)
-        require_one_transaction(request.method, [one.first_statement for one in transactions])
-        self._engine.observed.weak_isolation |= {
-            f"under {one.isolation}" for one in transactions if one.isolation != "SERIALIZABLE"
-        }
+        require_one_transaction(request.method, [str(one.statements[0]) for one in transactions])
+        for transaction in transactions:
+            self._note_isolation(request.method, transaction)
         self._scratch.save()
+        self._note_row_counts()
         return message
+
+    def _note_isolation(self, method: str, transaction: Transaction) -> None:
+        observed = self._engine.observed
+        if transaction.isolation != "SERIALIZABLE":
+            observed.weak_isolation.add(f"under {transaction.isolation}")
+        tables = self._scratch.template.atomic_statements.tables_without_key(transaction.statements)
+        if tables is None:
+            observed.compound_methods.add(method)
+        else:
+            observed.changes_without_key.update((method, table) for table in tables)
+
+    def _note_row_counts(self) -> None:
+        for name, rows in (*self._scratch.first.tables, *self._scratch.held.tables):
+            if rows.count(b"\n") > 1:
+                self._engine.observed.tables_with_several_rows.add(plain_name(name.partition(".")[2]))
 
     async def content(self) -> Rows:
         """Return the contents of the database."""

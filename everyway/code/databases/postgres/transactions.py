@@ -35,7 +35,8 @@ _NO_ACCESS = re.compile(
 class Transaction:
     """A transaction that reads or writes tables."""
 
-    first_statement: str
+    statements: list[Statement]
+    """Those that read or write tables."""
     isolation: str
     """Its isolation level, in upper case."""
 
@@ -89,7 +90,9 @@ class StatementLog:
             elif _SETS_DEFAULT.match(words):
                 # The change may be rolled back, so it counts only if it lasts or if it weakens the level.
                 default = named if named and named != "SERIALIZABLE" else default_after.upper()
-            elif not is_counted and not _NO_ACCESS.match(words):
-                found.append(Transaction(str(statement), level))
+            elif not _NO_ACCESS.match(words):
+                if not is_counted:
+                    found.append(Transaction([], level))
+                found[-1].statements.append(statement)
                 is_counted = True
         return found

@@ -32,6 +32,7 @@ _CONNECT = (("sqlite3", "connect"), ("sqlite3.dbapi2", "connect"))
 class SQLite(Engine):
     """Runs an adapter on SQLite, in memory."""
 
+    overlap_advice = "Connect with sqlite3, so that each call runs to its end"
     schema_affects_connection: bool | None = None
     """Whether the schema sets pragmas, creates temporary objects or the like; None until it has run."""
 
@@ -141,6 +142,8 @@ class SQLiteSession:
             self._engine.observed.weak_isolation.add(
                 "on one connection that other calls can use while they await"
             )
+        if self._sandbox.is_compound:
+            self._engine.observed.compound_methods.add(request.method)
         await self._in_thread(partial(self._finish_call, request.method, message))
         return message
 

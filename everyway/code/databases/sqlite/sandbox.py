@@ -51,6 +51,11 @@ class SQLiteSandbox:
         """The last value that each of the connection's pragmas was set to."""
         self.transactions: list[list[str]] = []
         """The statements of each transaction since ``start_trace`` that read or write tables."""
+        self.is_compound = False
+        """Whether a transaction since then had several statements, its own BEGIN, or a ROLLBACK.
+
+        Calls that share a connection share its transaction, so they would disturb each other.
+        """
         self._refusal = ""
         self._last_statement = ""
         for name in _KEYWORDS:
@@ -73,7 +78,7 @@ class SQLiteSandbox:
 
     def start_trace(self) -> None:
         """Begin to record transactions."""
-        self.transactions, self._last_statement = [[]], ""
+        self.transactions, self._last_statement, self.is_compound = [[]], "", False
         self.watch()
         self._connection.set_trace_callback(self._trace)
 
@@ -98,6 +103,9 @@ class SQLiteSandbox:
             self._last_statement = ""
         if not _NO_ACCESS.match(text):
             self.transactions[-1].append(text)
+        # sqlite3's implicit BEGIN ends with a space, and is left out if another call has begun a transaction.
+        is_control = statement != "BEGIN " and re.match(r"(BEGIN|SAVEPOINT|ROLLBACK)\b", text, re.IGNORECASE)
+        self.is_compound |= bool(is_control) or len(self.transactions[-1]) > 1
 
     def _authorize(self, action: int, first: str | None, second: str | None, *place: str | None) -> int:
         if self._last_statement and self._may_be_last_statement(action, first):
