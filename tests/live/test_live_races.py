@@ -229,12 +229,16 @@ def test_the_parent_is_locked_if_a_join_finds_no_row_or_a_read_looks_for_another
     ("text", "message"),
     [
         ("[[accepted", "cannot read"),
-        ('schema = "everyway-accepted-races/2"', "must consist of"),
+        ('schema = "everyway-accepted-races/3"', "must consist of"),
         (f'schema = "{SCHEMA}"\n[[accept]]', "must consist of"),
         (f'schema = "{SCHEMA}"\n[[accepted]]\nkind = "odd"', "entry 1 of .* needs a kind"),
         (
             f'schema = "{SCHEMA}"\n[[accepted]]\nkind = "duplicate"\ntable = "t"\ncode = "x"',
             "a list named code",
+        ),
+        (
+            f'schema = "{SCHEMA}"\n[[accepted]]\nkind = "not-raced"\nroutes = ["*"]',
+            "named routes and a reason",
         ),
         (f"{ENTRY}damage = []", "a list named routes"),
         (f"{ENTRY}damage = []\nroutes = []", "needs a reason"),
@@ -244,6 +248,18 @@ def test_a_malformed_file_of_acceptances_is_an_error(tmp_path, text, message):
     (tmp_path / "accepted.toml").write_text(text)
     with pytest.raises(UsageError, match=message):
         read_accepted(tmp_path / "accepted.toml")
+
+
+def test_accepting_a_race_that_was_not_run_upgrades_the_file_and_covers_nothing_else(tmp_path):
+    path = tmp_path / "accepted.toml"
+    path.write_text(f'{ENTRY}damage = []\nroutes = ["*"]\nreason = "Known."\n'.replace("races/2", "races/1"))
+    late, other = record("POST /a", finding(), reason=OUT_OF_TIME), record("POST /b", reason=OUT_OF_TIME)
+    pair = RaceRecord("pair", "", ("POST /a", "POST /b"), reason=OUT_OF_TIME)
+    assert report([late], read_accepted(path)).new_failures == [late]
+    append_accepted(path, [], "It is slow.", [late])
+    assert path.read_text().startswith(ENTRY)
+    result = report([late, other, pair], read_accepted(path))
+    assert (result.new_failures, len(result.new)) == ([other, pair], 1)
 
 
 @pytest.mark.parametrize(

@@ -12,6 +12,35 @@ from testkit.race_runs import run_pytest
 
 pytestmark = pytest.mark.slow
 PROJECTS = Path(__file__).with_name("race_projects")
+SHOP = """
+import subprocess
+import flask, psycopg
+
+app = flask.Flask(__name__)
+
+def sql(statement):
+    with psycopg.connect() as db:
+        db.execute(statement)
+
+@app.post("/visit")
+def visit():
+    sql("UPDATE shop SET visits = visits + 1")
+    return "ok"
+
+@app.post("/print")
+def print_receipt():
+    subprocess.run(["true"])
+    return visit()
+
+def setup_module():
+    sql("CREATE TABLE shop AS SELECT 0 AS visits")
+
+def test_visit():
+    app.test_client().post("/visit")
+
+def test_print():
+    app.test_client().post("/print")
+"""
 
 
 def hunt(tmp_path_factory, project, *arguments):
@@ -194,9 +223,21 @@ def test_jobs_in_redis_and_calls_to_a_hand_written_fake_are_outcomes(flask):
 def test_a_request_that_is_not_raced_has_its_reason(flask):
     reason = "it starts the program true, which could not be undone"
     assert flask.report["not_raced"] == [
-        {"requests": ["POST /export"], "test": "cases.py::test_export", "reason": reason}
+        {"requests": ["POST /export"], "test": "cases.py::test_export", "reason": reason, "accepted": None}
     ]
     assert "POST /export  (test_export)" in flask.output
+
+
+def test_a_race_that_could_not_be_run_fails_until_it_is_accepted(tmp_path):
+    pytest.importorskip("flask")
+    (tmp_path / "test_shop.py").write_text(SHOP)
+    failed = run_pytest(tmp_path, "--races", "-q")
+    assert (failed.code, findings(failed), raced(failed)) == (1, [], ["POST /visit"])
+    assert "2 passed, 1 not raced in " in failed.output.splitlines()[-1]
+    assert run_pytest(tmp_path, "--races", "-q", "--races-accept=It prints.").code == 0
+    accepted = run_pytest(tmp_path, "--races", "-q")
+    assert (accepted.code, accepted.report["not_raced"][0]["accepted"]) == (0, "It prints.")
+    assert "POST /print  (test_print; accepted)" in accepted.output
 
 
 def test_the_command_repeats_one_race_and_can_accept_it(flask, tmp_path):

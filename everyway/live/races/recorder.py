@@ -153,7 +153,7 @@ class Recorder:
             self._update_idle_log()
             if self._statements is statements:  # else a request has begun meanwhile
                 self._statements = None
-            if guess_written_tables([*map(sql.mask, statements)]) and self._only in ("", exchange.name):
+            if guess_written_tables([*map(sql.mask, statements)]):
                 self.note_unseen(exchange.name, "it writes while its response is streamed")
 
     def _update_idle_log(self) -> None:
@@ -167,8 +167,8 @@ class Recorder:
 
     def note_unseen(self, name: str, reason: str) -> None:
         """See ``Listener``."""
-        record = RaceRecord(make_key(name), self._test or "", (name,), MAX_ATTEMPTS)
-        self._failures[name] = record.failed(reason)
+        if self._only in ("", name):
+            self._failures[name] = RaceRecord(make_key(name), self._test or "", (name,), MAX_ATTEMPTS, reason)
 
     def _note_overlap(self, request: RecordedRequest) -> None:
         if request.is_request and request.exchange.method not in _READING_METHODS:

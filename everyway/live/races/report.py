@@ -17,7 +17,7 @@ from everyway.support.naming import counted, enumerated
 from ..explanation.request_log import make_request_log
 from ..listing import format_conflict
 from ..report import conflict_as_json, step_as_json
-from .accepted import Acceptance
+from .accepted import Acceptance, AcceptedGap
 from .findings import RaceFinding
 from .ledger import RaceRecord, RequestTally
 from .sqlite.rerun import KEEP_OPTION
@@ -100,7 +100,7 @@ class RaceReport:
         self,
         records: Sequence[RaceRecord],
         tallies: Sequence[RequestTally],
-        accepted: Sequence[Acceptance],
+        accepted: Sequence[Acceptance | AcceptedGap],
         command: Sequence[str],
         have_tests_failed: bool = False,
     ) -> None:
@@ -111,6 +111,8 @@ class RaceReport:
         self.not_raced = list({(one.name, one.reason): one for one in failed}.values())
         self.failures = [record for record in self.not_raced if record.is_failure]
         """Those that were not raced for a reason that lies in everyway."""
+        self._gaps = [one for one in accepted if isinstance(one, AcceptedGap)]
+        self.new_failures = [record for record in self.failures if self._acceptance_of(record) is None]
         self.passing_on_sqlite: Sequence[str] = ()
         """The failed tests that pass without the switch to PostgreSQL."""
         self.schedules = sum(one.schedules for one in records)
@@ -121,9 +123,10 @@ class RaceReport:
         self._bypassing_roles = sorted({name for tally in tallies for name in tally.bypassing_roles})
         self._pragmas = sorted({line for tally in tallies for line in tally.foreign_keys_pragmas})
         found = [(finding, record) for record in records for finding in record.findings]
+        entries = [one for one in accepted if isinstance(one, Acceptance)]
         by_reason = defaultdict(list)
         for finding, record in found:
-            by_reason[next((one.reason for one in accepted if one.covers(finding, record)), None)].append(
+            by_reason[next((one.reason for one in entries if one.covers(finding, record)), None)].append(
                 (finding, record)
             )
         causes = [
@@ -136,8 +139,12 @@ class RaceReport:
             key=lambda one: (one.finding.rank, one.race.name, one.finding.table, one.finding.cause),
         )
         self.new = [one for one in self.causes if one.accepted is None]
-        self.unused = [one for one in accepted if not any(one.covers(*member) for member in found)]
+        self.unused = [one for one in entries if not any(one.covers(*member) for member in found)]
         self._race_names = sorted({name for one in tallies for name in one.races})
+
+    def _acceptance_of(self, record: RaceRecord) -> str | None:
+        """Return the reason why it is accepted that a race was not run; None if it is not."""
+        return next((gap.reason for gap in self._gaps if record.is_failure and gap.covers(record)), None)
 
     @property
     def error(self) -> str:
@@ -173,8 +180,8 @@ class RaceReport:
         found = counted(len(self.new), "new finding")
         if accepted:
             found += f", {accepted} accepted"
-        if self.failures:
-            found += f", but everyway could not run {counted(len(self.failures), 'race')}"
+        if self.new_failures:
+            found += f", but everyway could not run {counted(len(self.new_failures), 'race')}"
         return (
             f"{found}. Raced "
             f"{counted(len(self.raced) - pairs, 'request')} against a copy and {counted(pairs, 'pair')} of different "
@@ -196,7 +203,8 @@ class RaceReport:
                 # The reason is not capitalised, because it may begin with an actor's name.
                 yield from _fill(f"{reason}:", "  ", "  ")
                 for one in records:
-                    yield from _fill(f"{one.name}  ({one.test.rpartition('::')[2]})", " " * 4, " " * 6)
+                    test = one.test.rpartition("::")[2] + ("; accepted" if self._acceptance_of(one) else "")
+                    yield from _fill(f"{one.name}  ({test})", " " * 4, " " * 6)
             yield ""
         yield from self._describe_environment()
         if self.error:
@@ -251,7 +259,12 @@ class RaceReport:
                 for one in self.raced
             ],
             "not_raced": [
-                {"requests": list(one.requests), "test": one.test, "reason": one.reason}
+                {
+                    "requests": list(one.requests),
+                    "test": one.test,
+                    "reason": one.reason,
+                    "accepted": self._acceptance_of(one),
+                }
                 for one in self.not_raced
             ],
             "failed_races": len(self.failures),
