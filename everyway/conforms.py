@@ -72,7 +72,7 @@ def to(
     Args:
         protocol: the protocol.
         role: a role, or the name of a node.
-        max_states: the state limit of the search that generates the tests.
+        max_states: the state limit of the search that generates the tests. If it is reached, one more test fails.
         options: the faults, timeouts and network, as for ``everyway.check``: ``crashes=1, restarts=1``. Timeouts are
             early by default.
 
@@ -88,13 +88,17 @@ def to(
                     import pytest  # already loaded, because pytest calls this hook
 
                     raise pytest.Collector.CollectError(str(error)) from None
-                cases = [(suite, case) for case in suite.cases]
-                metafunc.parametrize("everyway_case", cases, ids=[case.name for case in suite.cases])
+                cases = suite.cases if suite.is_complete else (*suite.cases, None)
+                names = [case.name if case else "all-states" for case in cases]
+                metafunc.parametrize("everyway_case", [(suite, case) for case in cases], ids=names)
 
-        def test_conforms(self: Any, everyway_case: tuple[Suite, Case]) -> None:
+        def test_conforms(self: Any, everyway_case: tuple[Suite, Case | None]) -> None:
             __tracebackhide__ = True
+            suite, case = everyway_case
             try:
-                play(*everyway_case, self)
+                if case is None:
+                    raise NotConforming(f"undecided: {suite.gap}. Raise max_states, or use fewer faults.")
+                play(suite, case, self)
             except NotConforming as error:
                 import pytest
 

@@ -35,16 +35,15 @@ class Difference(IntEnum):
     USES_SET = auto()
 
 
+SKIPS_WORK = (Difference.UNFINISHED_WORK, Difference.APPLICATION_AS_FAKE, Difference.ROW_ORDER)
+"""With these, the search is known to leave out requests or races of the code, so it cannot pass."""
+NEEDS_INTERPRETERS = (Difference.HASH, Difference.SET_ORDER, Difference.SHARED_ID)
+"""These name a risk that only the sample in new interpreters tests."""
 MAY_HIDE_BUG = (
-    Difference.HASH,
-    Difference.SET_ORDER,
-    Difference.SHARED_ID,
+    *NEEDS_INTERPRETERS,
     Difference.RANDOM_CHOICE,
-    Difference.UNFINISHED_WORK,
     Difference.LATE_DAEMON,
     Difference.EXIT_HANDLER,
-    Difference.APPLICATION_AS_FAKE,
-    Difference.ROW_ORDER,
     Difference.INTERPRETER,
 )
 """These are named after a pass."""

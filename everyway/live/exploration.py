@@ -20,7 +20,7 @@ from .audits.interpreters import note_interpreters, require_controls, run_in_int
 from .audits.reduction import is_unpredicted, run_random_schedules
 from .audits.timestamps import note_tied_timestamps, schema_uses_time
 from .audits.variations import run_variations
-from .differences import MAY_CAUSE_FAILURE, MAY_HIDE_BUG, Difference
+from .differences import MAY_CAUSE_FAILURE, MAY_HIDE_BUG, NEEDS_INTERPRETERS, SKIPS_WORK, Difference
 from .errors import DivergedError, EndlessError, NoInterpreterError, OutOfTimeError
 from .explanation.diagnosis import diagnose
 from .report import LiveReport, Progress
@@ -263,7 +263,16 @@ class Exploration:
         if self._search.pending:
             limit = counted(self._tally.schedules, "schedule")
             return self._report("max_schedules", f"the limit of {limit} was reached")
+        if skipped := self._describe_skipped_work():
+            return self._report("skipped", ". Also, ".join(skipped))
         return self._report()
+
+    def _describe_skipped_work(self) -> list[str]:
+        differences = self._runner.differences
+        skipped, risks = list(differences.describe(SKIPS_WORK)), differences.describe(NEEDS_INTERPRETERS)
+        if (why := self._tally.why_no_interpreters) and (risks or self._scenario.interpreters):
+            skipped += [*risks, f"the sample in new interpreters was not completed, since {why}"]
+        return skipped
 
     def _report(
         self, stopped_by: str = "", why: str = "", counterexample: ScheduleResult | None = None

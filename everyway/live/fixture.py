@@ -28,7 +28,7 @@ from .run import pack
 from .scenario import Check, Code, LiveOptions, Scenario
 from .shim import Guard, Role, load_shim
 
-_ACCEPTED_IN_A_HUNT = ("max_seconds", "max_schedules", "diverged")
+_ACCEPTED_IN_A_HUNT = ("max_seconds", "max_schedules", "diverged", "skipped")
 
 
 class Live:
@@ -254,13 +254,10 @@ def _reject_hidden_failure(value: Any) -> None:
         return
     parts = value.values() if isinstance(value, dict) else value
     if any(one is False for one in parts):
-        message = (
+        raise UsageError(
             f"the check returned {reprlib.repr(value)}, which counts as true because it is not empty. Use assert "
             f"or all(). To collect such values, use live.explore()."
         )
-        if len(parts) == 2 and any(type(one) is str for one in parts):  # a verdict with its reason
-            raise UsageError(message)
-        warnings.warn(NoticeWarning(message), stacklevel=4)  # programs for 0.3 collect values this way
 
 
 def _assert_passes(report: LiveReport, *, hunt: bool) -> LiveReport:

@@ -141,6 +141,11 @@ class Suite:
         """The nodes that are tested."""
         return tuple(dict.fromkeys(case.node for case in self.cases))
 
+    @property
+    def gap(self) -> str:
+        """What an incomplete suite lacks, in words."""
+        return f"the tests cover only the first {self.states:,} states of the model"
+
     def keeps_order(self, sender: NodeId, to: NodeId) -> bool:
         """Return whether the link between two nodes is ordered, so that the order of sends matters."""
         return self.system.network_between(sender, to).is_ordered
@@ -190,6 +195,10 @@ def suite_of(
     search: Any = explore(check)
     steps = {name: _NodeSteps(search, name) for name in names}
     cases = [case for name in names for case in _CaseBuilder(check.system, name).cases(steps[name])]
+    if not cases and search.is_complete:
+        raise UsageError(
+            f"{enumerated(names)} takes no step under these faults, so there is nothing to test."
+        )
     return Suite(
         check.system,
         _with_unique_names(cases, has_several_nodes=len(names) > 1),

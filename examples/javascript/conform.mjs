@@ -10,7 +10,9 @@ import test from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 export function conform(file, make) {
-  for (const { name, node, start, in_order_to, stages } of JSON.parse(readFileSync(file, "utf8")).tests) {
+  const { covers, tests } = JSON.parse(readFileSync(file, "utf8"));
+  assert(covers.is_complete, `the tests cover only the first ${covers.states} states of the model`);
+  for (const { name, node, start, in_order_to, stages } of tests) {
     test(name, () => {
       const implementation = make(node, start);
       const history = [];

@@ -58,6 +58,11 @@ def assert_notices(report, outcome, *beginnings):
     ]
 
 
+def assert_skipped(report, beginning):
+    assert (report.outcome.value, report.stopped_by) == ("unknown", "skipped"), str(report)
+    assert report.why.startswith(beginning)
+
+
 # What an actor leaves.
 
 
@@ -98,7 +103,7 @@ def test_the_work_that_an_actor_leaves_is_run(live, work):
     assert_notices(live.reports[-1], "holds", *["the daemon thread from"] if work == "daemon thread" else [])
 
 
-def test_work_that_does_not_end_is_named(live):
+def test_work_that_does_not_end_leaves_the_verdict_undecided(live):
     def thread():
         increment()
         threading.Thread(target=time.sleep, args=(60,), daemon=True).start()
@@ -107,15 +112,18 @@ def test_work_that_does_not_end_is_named(live):
         increment()
         subprocess.Popen(["sleep", "60"])
 
-    assert_notices(live.explore({"a": thread}, counter), "holds", "the daemon thread from tests/live/")
+    assert_skipped(live.explore({"a": thread}, counter), "the daemon thread from tests/live/")
     cancelled = live.explore({"a": lambda: increment() or asyncio.run(leave_task())}, counter)
-    assert_notices(cancelled, "holds", "the task from tests/live/")
-    assert "raise run_for= (now 2 s)" in cancelled.notices[0]
-    assert_notices(live.explore({"a": program}, counter), "holds", "a child process was still running")
+    assert_skipped(cancelled, "the task from tests/live/")
+    assert "raise run_for= (now 2 s)" in cancelled.why
+    assert_skipped(live.explore({"a": program}, counter), "a child process was still running")
+    with pytest.raises(AssertionError, match="Pass hunt=True"):
+        live.verify({"a": thread}, counter)
+    assert live.verify({"a": thread}, counter, hunt=True).stopped_by == "skipped"
 
 
-@pytest.mark.parametrize(("timeout", "notices"), [(None, []), (60, ["the daemon thread from"])])
-def test_a_thread_that_waits_for_ever_on_an_empty_queue_has_no_work_left(live, timeout, notices):
+@pytest.mark.parametrize(("timeout", "stopped_by"), [(None, ""), (60, "skipped")])
+def test_a_thread_that_waits_for_ever_on_an_empty_queue_has_no_work_left(live, timeout, stopped_by):
     def drain(jobs):
         while True:
             jobs.get(timeout=timeout)()
@@ -127,7 +135,7 @@ def test_a_thread_that_waits_for_ever_on_an_empty_queue_has_no_work_left(live, t
         jobs.put(increment)
         jobs.join()
 
-    assert_notices(live.explore({"a": submit}, lambda: counter() == 1, on=1), "holds", *notices)
+    assert live.explore({"a": submit}, lambda: counter() == 1, on=1).stopped_by == stopped_by
 
 
 def test_an_error_in_an_exit_handler_is_a_failure(live):
@@ -564,7 +572,7 @@ def test_an_application_behind_a_service_is_named(live):
     def explore(path):
         return live.explore(both(lambda: urllib.request.urlopen(url + path).read()), counter, on=1)
 
-    assert_notices(explore("/racy"), "holds", "the fake bank sends several requests")
+    assert_skipped(explore("/racy"), "the fake bank sends several requests")
     assert_notices(explore("/atomic"), "holds")
 
 
@@ -598,7 +606,10 @@ def test_statements_that_lock_rows_in_different_orders_are_named(live, first, se
         f"{ACCOUNTS}; CREATE FUNCTION touch(int, int) RETURNS void LANGUAGE sql AS '{UPSERT.format('$1', '$2')}'"
     )
     report = live.explore({"a": lambda: sql(first), "b": lambda: sql(second)}, on=1)
-    assert_notices(report, "holds", *["a and b each lock several rows"] if is_named else [])
+    if is_named:
+        assert_skipped(report, "a and b each lock several rows")
+    else:
+        assert_notices(report, "holds")
 
 
 # Lost requests.

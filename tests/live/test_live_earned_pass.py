@@ -61,8 +61,8 @@ def test_an_actor_that_forgets_to_await_fails(live, forever):
         live.verify({"a": work}, forever=forever)
 
 
-@pytest.mark.parametrize("answer", [[False, "sold out"], {"ok": False, "why": "sold out"}])
-def test_only_explore_accepts_a_false_verdict_with_its_reason(live, answer):
+@pytest.mark.parametrize("answer", [[False, "sold out"], (True, False), {False}, {"ok": False, "count": 1}])
+def test_only_explore_accepts_data_that_contains_false(live, answer):
     def check():
         return increment() and answer
 
@@ -70,12 +70,6 @@ def test_only_explore_accepts_a_false_verdict_with_its_reason(live, answer):
         live.verify({"a": increment}, check)
     report = live.explore({"a": increment}, check)
     assert (report.outcome, report.returned) == (Outcome.HOLDS, [answer])
-
-
-@pytest.mark.parametrize("answer", [[True, False], (False, True), {False}, {"ok": False, "count": 1}])
-def test_data_that_contains_false_gets_a_warning(live, answer):
-    with pytest.warns(NoticeWarning, match="counts as true because it is not empty"):
-        live.verify({"a": increment}, lambda: increment() and answer)
 
 
 def test_explore_collects_the_values_after_a_false_one(live):

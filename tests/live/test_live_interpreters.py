@@ -131,12 +131,14 @@ def test_interpreters_start_only_if_the_actors_may_depend_on_them(live, import_a
     assert starts(lambda: keys.rpush("list", *application.TAGS))
     assert starts(lambda: keys.rpush("list", *keys.smembers("members")))
     assert not starts(lambda: keys.rpush("list", *application.TAGS), interpreters=False)
+    assert starts(lambda: keys.incr(hash("x")))
+    assert [one.stopped_by for one in live.reports] == ["", "skipped", "", "", "", "skipped"]
 
 
 def assert_skipped(report, reason):
-    assert (report.outcome.value, "interpreters" in report.variations) == ("holds", False)
+    assert (report.outcome.value, "interpreters" in report.variations) == ("unknown", False)
     assert report.as_json()["why_no_interpreters"].startswith(reason)
-    assert f"a new interpreter for each actor, since {reason}" in str(report)
+    assert f"the sample in new interpreters was not completed, since {reason}" in str(report)
 
 
 def test_a_failure_that_any_new_import_has_is_no_counterexample(live, import_application):

@@ -39,3 +39,11 @@ def test_a_misspelt_role_is_one_clear_error(session):
     result.assert_outcomes(errors=1)
     result.stdout.fnmatch_lines(["2pc has no role or node 'particpant'. Did you mean 'participant'?*"])
     assert "suite_of" not in result.stdout.str()
+
+
+def test_a_suite_that_reaches_the_state_limit_fails(session):
+    result = session(example().replace("crashes=1, restarts=1", "crashes=1, restarts=1, max_states=10"))
+    assert result.parseoutcomes()["failed"] == 1
+    result.stdout.fnmatch_lines(
+        ["*test_conforms?all-states?*", "undecided: the tests cover only the first *"]
+    )

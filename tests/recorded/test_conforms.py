@@ -265,3 +265,15 @@ def test_a_suite_converts_to_json(suite):
     assert [reaction["name"] for reaction in prepare["reactions"]] == ["vote yes", "vote no"]
     assert restart["reactions"][0]["sends"] == [{"to": "C", "message": {"type": "Inquire"}}]
     assert restart["reactions"][0]["state"] == {"coordinator": "C", "phase": "PREPARED", "vote": "YES"}
+
+
+def test_a_node_without_steps_is_refused():
+    class Idle(Node):
+        pass
+
+    class Silence(Protocol):
+        def nodes(self):
+            return {"A": Idle()}
+
+    with pytest.raises(UsageError, match="A takes no step under these faults"):
+        suite_of(Silence(), "A")

@@ -21,7 +21,7 @@ from everyway.language import UsageError
 from everyway.support.naming import truncate
 
 from ..actors.shared_ids import describe_shared_id
-from ..differences import Difference
+from ..differences import NEEDS_INTERPRETERS, Difference
 from ..errors import DivergedError, EndlessError, NoInterpreterError, OutOfTimeError
 from ..events import LiveEvent
 from ..runner import Runner
@@ -41,8 +41,6 @@ SCHEDULES_WITHOUT_DIFFERENCE = 3
 LARGE_WORK = 30_000
 """In the unit of ``ScheduleResult.work``. Such a search takes several times as long as the imports."""
 MAX_ERROR_CHARACTERS = 120
-_GUESSES = (Difference.HASH, Difference.SET_ORDER, Difference.SHARED_ID)
-"""These name the same risk by its variable or line, and do not need new interpreters."""
 
 
 def run_in_interpreters(runner: Runner, tally: Tally, give_up: float) -> Iterator[ScheduleResult]:
@@ -56,7 +54,7 @@ def run_in_interpreters(runner: Runner, tally: Tally, give_up: float) -> Iterato
         with runner.watching_sets():
             probe = runner.run(FollowLoosely(tally.longest_steps), give_up, reuses=False, is_recording=True)
         shared = find_shared_values(probe.events, runner.stores.start)
-        signs = (*_GUESSES, Difference.USES_SET, Difference.RECEIVED_ID)
+        signs = (*NEEDS_INTERPRETERS, Difference.USES_SET, Difference.RECEIVED_ID)
         may_depend = shared or any(sign in runner.differences for sign in signs)
         if not (may_depend or scenario.interpreters or tally.work >= LARGE_WORK):
             return
@@ -165,7 +163,7 @@ def _note_dependence(runner: Runner, controls: dict[int, ScheduleResult], give_u
     """Return whether the requests of one schedule differ between the interpreters, and note it."""
     for (first, before), (second, after) in itertools.pairwise(controls.items()):
         if _first_difference(before, after):
-            is_named = any(guess in runner.differences for guess in _GUESSES)
+            is_named = any(risk in runner.differences for risk in NEEDS_INTERPRETERS)
             if not is_named and (
                 text := _describe_difference(runner, (first, second), before.choices, give_up)
             ):

@@ -10,9 +10,11 @@ from everyway.cli.command import command
 from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import EnvironmentOptions, MaxStatesOption, ModelOptions, option
 from everyway.cli.preparation import environment_of, subject_of
-from everyway.cli.terminal import print_json
+from everyway.cli.terminal import print_json, wrap_for_stderr
 from everyway.conforms import as_json
+from everyway.explorer import Outcome
 from everyway.recorded.conformance import DEFAULT_MAX_STATES, suite_of
+from everyway.reports.exit_codes import exit_code_of
 
 
 @command(
@@ -42,5 +44,10 @@ def conform(
     subject = subject_of(context, model)
     options = environment_of(environment)
     limit = DEFAULT_MAX_STATES if max_states is None else max_states
-    print_json(as_json(suite_of(subject, role, max_states=limit, **options)))
-    return 0
+    suite = suite_of(subject, role, max_states=limit, **options)
+    print_json(as_json(suite))
+    if not suite.is_complete:
+        typer.echo(
+            wrap_for_stderr(f"undecided: {suite.gap}. Raise --max-states, or use fewer faults."), err=True
+        )
+    return exit_code_of(Outcome.HOLDS if suite.is_complete else Outcome.UNKNOWN)
