@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from everyway.counterexamples.trace import Trace
+from everyway.support.naming import truncate
 from everyway.support.printable import printable, with_ordered_arrows
 
 from .annotations import step_notes
@@ -16,6 +17,9 @@ from .theme import THEMES, ThemeName
 
 if TYPE_CHECKING:
     import graphviz
+
+MAX_LABEL_CHARS = 1_000
+"""Graphviz 2.43 rejects a string of more than 16,384 bytes, and an escaped character takes several."""
 
 
 def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
@@ -53,9 +57,10 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
 
 
 def escaped(text: str) -> str:
-    """Escape text so that Graphviz does not interpret HTML-like labels, backslashes or entities in it."""
+    """Shorten text, and escape it so that Graphviz interprets no HTML-like labels, backslashes or entities in it."""
     import graphviz
 
+    text = truncate(printable(text), MAX_LABEL_CHARS)
     # The result is a str subclass that keeps "<idle>" from being parsed as an HTML-like label; str() would lose that.
-    found: str = graphviz.escape(with_ordered_arrows(printable(text)).replace("&", "&amp;"))
+    found: str = graphviz.escape(with_ordered_arrows(text).replace("&", "&amp;"))
     return found

@@ -9,6 +9,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
+from attrs import evolve
 from sample_traces import SAMPLES, election, jugs, long_words, three_phase_commit
 
 from everyway.counterexamples.drawing.converters import MissingProgram, available, graphviz_svg, svg_to_png
@@ -81,6 +82,16 @@ def test_pdf_without_typst_says_what_to_install(tmp_path: Path, monkeypatch: pyt
 def test_graphviz_draws_the_graph_of_a_run(name: str) -> None:
     svg = graphviz_svg(to_graphviz(SAMPLES[name]()).source)
     assert ElementTree.fromstring(svg).tag.endswith("svg")
+
+
+@pytest.mark.parametrize("word", ["word ", "&", "\N{GRINNING FACE}", "\x00", "א→"])
+def test_no_string_is_too_long_for_graphviz(word: str) -> None:
+    trace = three_phase_commit()
+    text = word * 20_000
+    messages = tuple(evolve(message, label=text) for message in trace.messages)
+    source = to_graphviz(evolve(trace, sentence=text, messages=messages)).source
+    assert max(len(line.encode()) for line in source.splitlines()) < 16_384
+    assert "…" in source
 
 
 def test_labels_reach_graphviz_unchanged() -> None:

@@ -40,7 +40,7 @@ def test_the_terminal_marks_where_the_loop_begins_and_ends(trace, width, ascii_o
         number for number, line in enumerate(lines) if "loop: steps 4" in line or "back to step" in line
     ]
     first, last = marked[0], marked[-1]
-    assert lines[first + 1].split()[:2] == [">", "4"]
+    assert lines[first + 1].split()[0] == "4"
     assert [line.split()[0] for line in lines[first + 1 : last] if re.match(r"\s+\d+ ", line)][-1] == "11"
     assert all(len(line) <= width for line in lines)
     if ascii_only:

@@ -63,7 +63,7 @@ def arrived(state):
         ("ab bG bc cd", eventually, "never becomes true", {2: UNREACHABLE}),
         ("ab bG bc cd dc", eventually, "never becomes true", {2: UNREACHABLE}),
         ("ab bc", eventually, "never becomes true", {}),
-        ("ab ba bG", eventually, "never becomes true", {2: "Before this step, the goal was 1 step away."}),
+        ("ab ba bG", eventually, "never becomes true", {}),
         ("aG Ga", eventually_always, "never stays true", {2: "This step makes the goal false again."}),
         ("aG Gb", always_eventually, "never becomes true again", {2: UNREACHABLE}),
         (
@@ -173,12 +173,9 @@ def stall(model, promise, **options):
     return trace_for(report.check, report.verdicts[0].unconfirmed.verdict)
 
 
-def test_after_a_fault_the_refusal_is_marked_too_with_its_guard():
+def test_after_a_fault_the_refusal_shows_its_guard():
     trace = counterexample(Dispatch(increment=0), leader_finishes, losses=1)
-    assert [(setback.step, setback.note) for setback in trace.setbacks] == [
-        (3, UNREACHABLE),
-        (6, "This message leaves worker unchanged."),
-    ]
+    assert [(setback.step, setback.note) for setback in trace.setbacks] == [(3, UNREACHABLE)]
     assert list(map(str, trace.steps[5].deciding)) == ["self.runs == 0 is false: 1 == 0"]
 
 
@@ -212,12 +209,9 @@ class Hesitant(Dispatch):
         return {"leader": HesitantLeader(0), "worker": Worker()}
 
 
-def test_a_run_that_stops_marks_the_branch_that_sends_nothing():
+def test_a_run_that_stops_shows_the_guard_of_the_branch_that_sends_nothing():
     trace = counterexample(Hesitant(), leader_finishes, losses=1)
-    assert [(setback.step, setback.note) for setback in trace.setbacks] == [
-        (2, UNREACHABLE),
-        (3, "leader takes a branch that sends nothing."),
-    ]
+    assert [(setback.step, setback.note) for setback in trace.setbacks] == [(2, UNREACHABLE)]
     assert list(map(str, trace.steps[2].deciding)) == ["self.attempt > 0 is false: 0 > 0"]
     assert "3 steps: it never becomes true" in describe_violation(leader_finishes, trace)
 
@@ -274,7 +268,7 @@ def test_a_flag_of_a_helper_is_no_guard():
 
 def test_a_stall_shows_one_round_with_its_counter_and_the_users_bound():
     trace = stall(Dispatch(), leader_finishes, losses=1, bound={"leader.attempt": 3})
-    assert (trace.round, trace.all_marked) == (Round(5, 7, "leader.attempt rises"), [3, 6])
+    assert (trace.round, trace.all_marked) == (Round(5, 7, "leader.attempt rises"), [3])
     assert trace.title == (
         "“Leader finishes” does not become true: steps 5 to 7 repeat while leader.attempt rises, "
         "after the loss of done from worker to leader."

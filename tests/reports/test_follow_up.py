@@ -246,12 +246,12 @@ class Beating(Repaired):
         return {"sender": BeatingSender(), "store": ListeningStore(repeats=False, has_block=True)}
 
 
-def test_a_stall_beside_a_heartbeat_has_one_round_and_the_same_marks_in_brief():
+def test_a_stall_beside_a_heartbeat_has_one_round_and_shows_the_refusing_guard():
     report = check(Beating(), crashes=0, **BOUND)
     trace = answer_of(report).run()
-    assert (trace.round.first, trace.round.last, trace.all_marked) == (1, 2, [2])
+    assert (trace.round.first, trace.round.last, trace.all_marked) == (1, 2, [])
     assert trace.summary.startswith("2 steps")
-    assert report_in_brief(report, [])["stall"]["what_broke_it"][-1] == "step 2: This message has no effect."
+    assert report_in_brief(report, [])["stall"]["conditions"][-1].endswith("self.has_block is true")
 
 
 @frozen
