@@ -20,7 +20,7 @@ from .space import Space
 
 __all__ = ["Space", "as_html", "as_json", "page_body", "page_style"]
 
-SCRIPTS = ("run.js", "picture.js", "panel.js", "roles.js", "page.js")
+SCRIPTS = ("run.js", "picture.js", "panel.js", "roles.js", "export.js", "page.js")
 """The scripts in dependency order. The page concatenates them into one module."""
 
 

@@ -1,5 +1,10 @@
 // The frame around the run: tabs, headline, explanation, keyboard handling and the URL fragment.
 
+/** Inside a notebook's frame, the page has no URL. */
+const isFramed = location.protocol === 'about:'
+/** Whether the table of an automatic search stands above the run. The window then scrolls, and the run does not. */
+const isBelowTable = Boolean(document.querySelector('.frontier'))
+
 const MARKS = { violated: ['cross', 'bad'], holds: ['tick', 'good'], unknown: ['question', ''], warning: ['exclamation', ''] }
 
 const markNameOf = ({ mark, outcome }) => (mark === '!' ? 'warning' : outcome)
@@ -19,20 +24,23 @@ function headlineOf(visited) {
   if (!isOffTrace()) return [title, markNameOf(promise())]
   const broken = visited.find((state) => state.distance === 0)
   if (broken) return [broken.reason || `Your run violates “${name}”.`, markNameOf({ ...promise(), outcome: 'violated' })]
+  if (visited.some((state) => state.distance === REACHED)) return [`Your run reaches “${name}”.`, 'holds']
   if (!taken.length) return ['Choose the first step.', 'unknown']
   if (visited.at(-1).distance === NEVER) return [`Your run keeps “${name}”.`, 'holds']
   return [`Your run, after ${counted(taken.length, 'step')}.`, 'unknown']
 }
 
 function drawHead(visited) {
-  const { name, promised, summary } = promise(), [title, status] = headlineOf(visited), [mark, tone] = MARKS[status]
+  const { name, promised, summary, advice = [], adviceHeading } = promise(), [title, status] = headlineOf(visited), [mark, tone] = MARKS[status]
   document.title = `${title} – everyway`
-  $('head').replaceChildren(
-    el('div', { class: `mark ${tone}` }, icon(mark)),
-    el('div', {}, el('h1', {}, title),
-      el('p', { class: 'promise' }, el('b', {}, name), promised && `: ${promised}`),
-      el('p', { class: 'meta' }, [data.subject, isOffTrace() ? data.bounds : summary].filter(Boolean).join(' · '))),
-    el('button', { class: 'tool', onclick: changeTheme, title: 'Key: t' }, 'Light / dark'))
+  $('mark').className = `mark ${tone}`
+  $('mark').replaceChildren(icon(mark))
+  $('head').replaceChildren(el('h1', {}, title),
+    el('p', { class: 'promise' }, el('b', {}, name), promised && `: ${promised}`),
+    el('p', { class: 'meta' }, [data.subject, isOffTrace() ? data.bounds : summary].filter(Boolean).join(' · ')))
+  $('remedy').hidden = !advice.length
+  $('remedy').replaceChildren(el('h2', {}, adviceHeading), ' ', el('p', {}, advice.join(' ')))
+  $('export').hidden = !canExport()
 }
 
 /** Show the assumptions of the verdicts, and what never happened in the search. */
@@ -59,7 +67,7 @@ function drawWhy() {
   if (exit) {
     const [step, edge, words] = exit
     card('Last chance to avoid it', el('p', {}, `Before step ${step}: ${words}. After that, no violation is possible.`),
-      edge !== null && el('button', { class: 'more', onclick: () => { back(step - 1); take(edge) } }, 'Take this step'))
+      edge !== null && el('button', { class: 'more', onclick: () => { go(step - 1); take(edge) } }, 'Take this step'))
     cards.at(-1).classList.add('exit')
   } else if (exitIsUnknown) card('Last chance to avoid it', el('p', { class: 'small' }, 'Not computed.'))
   else if (causes.length + lastWrites.length + observed.length && loop === null && promise().taken.length) card('Last chance to avoid it', el('p', {}, 'None: a violation stays possible after every alternative step.'))
@@ -70,58 +78,74 @@ function drawFoot() {
   const keys = [['←', '→'], ['1', '…', '9'], ['Esc'], ['t']], meaning = ['step', 'take another step', 'back to the run that was found', 'light or dark']
   $('foot').replaceChildren(...[
     data.command && el('p', {}, el('code', {}, data.command)),
-    promise().test && el('details', {}, el('summary', {}, 'As a test'), el('pre', { tabindex: 0 }, promise().test)),
-    data.live && el('details', {}, el('summary', { onclick: writeTest }, 'Your run as a test'), el('pre', { id: 'test', tabindex: 0 })),
     el('p', { class: 'keys' }, keys.map((pressed, at) => el('span', {}, pressed.map((key, after) => [after > 0 && ' ', el('kbd', {}, key)]), ` ${meaning[at]}`))),
     el('p', {}, `${data.about} All results apply under these conditions: ${data.bounds}.`)].filter(Boolean))
 }
 
-/** Ask the server for a test that replays the reader's run. */
-async function writeTest() {
-  const query = new URLSearchParams({ token: data.live, promise: promise().name, start: promise().start, way: taken.join('.') })
-  $('test').textContent = await (await fetch(`/test?${query}`)).text()
-}
-
 // Navigation.
+
+/** The reader's run that was last replaced by a run that was found: its `start`, `taken` and `position`. */
+let shelved = null
 
 /** Select the state after a step. `isAsking` opens the panel on phones; `isQuiet` suppresses scrolling. */
 function go(to, isAsking = false, isQuiet = false) {
-  position = Math.max(0, Math.min(taken.length, to))
+  position = Math.max(0, Math.min(route().length, to))
   showsAllOptions = false
-  show(isQuiet)
+  $('error').textContent = ''
   if (isAsking && isNarrow()) $('side').classList.add('open')
+  show(isQuiet)
+  updateAddress()
 }
 
 /** Move one step forward or back. */
 const move = (by) => go(position + by)
 
-/** Take a step that is enabled in the selected state, and discard the rest of the reader's run. */
+function showError(error) {
+  $('error').textContent = error.message
+}
+
+/** Take a step that is enabled in the selected state, and discard the rest of the run. */
 async function take(edge) {
-  if (taken[position] === edge) return go(position + 1)
-  const here = currentRun().visited[position]
-  await fetchSteps(here.number)
-  await fetchSteps(data.states[here.number][5][edge][1])
-  taken = [...taken.slice(0, position), edge]
+  if (route()[position] === edge) return go(position + 1)
+  const from = [start, ...route().slice(0, position)], [first, ...steps] = from
+  try {
+    await follow(first, [...steps, edge])
+  } catch (error) {
+    return showError(error)
+  }
+  if (String(from) !== String([start, ...route().slice(0, position)])) return  // the reader has moved meanwhile
+  taken = [...steps, edge]
+  isOwn = true
   go(taken.length)
 }
 
-/** Select a row. Steps of the continuation up to it become part of the reader's run. */
-function select(number) {
-  taken = [...taken, ...continuation().slice(0, Math.max(0, number - taken.length)).map(([edge]) => edge)]
-  go(number)
+/** Replace the run by the one that was found for the selected promise. */
+function useFoundRun() {
+  if (isOwn) shelved = { start, taken, position }
+  start = promise().start
+  taken = [...promise().taken]
+  isOwn = false
 }
 
 /** Return to the run that was found. */
-function back(to = commonSteps()) {
-  taken = [...promise().taken]
+function back(to = commonSteps() || promise().taken.length) {
+  useFoundRun()
   go(to)
 }
 
+function returnToOwnRun() {
+  ({ start, taken } = shelved)
+  isOwn = true
+  go(shelved.position)
+}
+
+/** Select a promise. The reader's own run stays, and is judged for that promise. */
 function choose(number) {
   tab = number
-  taken = [...promise().taken]
+  if (!isOwn) useFoundRun()
   drawFrame()
-  go(taken.length, false, isNarrow())
+  $('promises').children[tab].focus({ preventScroll: true })
+  go(isOwn ? Math.min(position, taken.length) : taken.length, false, isNarrow())
 }
 
 function changeTheme() {
@@ -137,10 +161,30 @@ function drawFrame() {
   drawFoot()
 }
 
+/** Show how to get from the reader's run to the one that was found, or back. */
+function drawWalk() {
+  const bar = (words, label, onclick) => [el('span', {}, words), el('button', { class: 'more', onclick }, label)]
+  const shared = commonSteps()
+  let parts = []
+  if (isOffTrace() && promise().taken.length) {
+    parts = shared ? bar(`You left the run after step ${shared}.`, 'Back to it', () => back()) : bar('You are choosing the steps.', 'Show the run that was found', () => back())
+  } else if (shelved && !isOwn) {
+    parts = bar(`Your run of ${counted(shelved.taken.length, 'step')} is kept.`, 'Return to it', returnToOwnRun)
+  }
+  $('walk').replaceChildren(...parts)
+}
+
+/** Return a function that moves the focus to the button that has replaced the focused one. */
+function rememberFocus() {
+  const focused = document.activeElement, part = focused?.closest('#story, #detail, #walk')
+  const buttons = () => [...part.querySelectorAll('button')].filter((one) => one.classList[0] === focused.classList[0])
+  const at = part ? buttons().indexOf(focused) : -1
+  return () => at >= 0 && (buttons()[at] ?? $('detail')).focus({ preventScroll: true })
+}
+
 function show(isQuiet) {
-  const { visited, steps } = currentRun()
-  const isLost = isOffTrace() && promise().taken.length > 0
-  $('walk').replaceChildren(...(isLost ? [el('span', {}, commonSteps() ? `You left the run after step ${commonSteps()}.` : 'You are choosing the steps.'), el('button', { class: 'more', onclick: () => back() }, commonSteps() ? 'Back to it' : 'Show the run that was found')] : []))
+  const { visited, steps } = currentRun(), restoreFocus = rememberFocus()
+  drawWalk()
   drawHead(visited)
   document.documentElement.style.setProperty('--above', `${$('run').offsetTop}px`)
   const columns = placeColumns(visited, steps)
@@ -149,14 +193,59 @@ function show(isQuiet) {
   drawDetail(visited, steps)
   drawDock()
   markRoles(visited[position], steps[position - 1])
-  $('why').hidden = isLost || !$('why').children.length  // it explains the run that was found
-  const path = isOffTrace() ? `~${taken.join('.')}` : ''
-  // Inside a notebook's iframe the page has no URL.
-  if (location.protocol !== 'about:') history.replaceState(null, '', `${location.search}#${encodeURIComponent(promise().name)}/${position}${path}`)
-  if (isQuiet) return
-  const row = document.querySelector('.row.now')?.getBoundingClientRect(), view = $('run').getBoundingClientRect()
-  const [scroller, high, low] = isNarrow() ? [window, 70, innerHeight - 230] : [$('run'), view.top + 70, view.bottom - 20]
-  if (row && (row.top < high || row.bottom > low)) scroller.scrollBy({ top: row.top < high ? row.top - high - 60 : row.bottom - low + 60 })
+  $('why').hidden = isOffTrace() && promise().taken.length > 0 || !$('why').children.length  // it explains the run that was found
+  restoreFocus()
+  if (!isQuiet) scrollToStep()
+}
+
+/** Scroll the selected row into view: below the names of the nodes, and on phones above the panel. */
+function scrollToStep() {
+  const row = (document.querySelector('.row.now') ?? $('rows').querySelector('.row') ?? $('end')).getBoundingClientRect()
+  const pane = $('run').getBoundingClientRect(), hasPane = !isNarrow() && !isBelowTable
+  const high = (hasPane ? pane.top : 0) + 70
+  const low = (hasPane ? pane.bottom : innerHeight - (isNarrow() ? $('side').offsetHeight : 0)) - 20
+  const margin = Math.max(0, Math.min(60, low - high - row.height))
+  const distance = row.top < high ? row.top - high - margin : row.bottom > low ? row.bottom - low + margin : 0
+  const scroller = hasPane ? $('run') : window
+  scroller.scrollBy({ top: distance })
+}
+
+// The URL fragment holds the promise, the selected step and the reader's run, as in "#agreement/3~0.2.1@0".
+
+const ADDRESS = /^#([^/]*)\/(\d+)(?:~([\d.]*)(?:@(\d+))?)?$/
+/** The promise and the run of the current entry of the browser's history. */
+let entry = null
+
+/** Write the fragment. Another promise or run gets a new entry in the history, so that Back restores the former. */
+function updateAddress() {
+  if (isFramed) return
+  const name = encodeURIComponent(promise().name)
+  const run = isOwn || isOffTrace() ? `~${taken.join('.')}${start === promise().start ? '' : `@${start}`}` : ''
+  const address = `${location.search}#${name}/${position}${run}`
+  if (entry === null || entry === name + run) history.replaceState(null, '', address)
+  else history.pushState(null, '', address)
+  entry = name + run
+}
+
+/** Show what the fragment names. Without one, show the run that was found, or let the reader begin her own. */
+async function openAddress(isQuiet) {
+  const [, name, ...parts] = location.hash.match(ADDRESS) ?? []
+  const named = data.tabs.findIndex((one) => [one.name, encodeURIComponent(one.name)].includes(name))
+  const [moment, path, first] = named < 0 ? [] : parts
+  const asked = named < 0 ? data.chosen : named, found = data.tabs[asked]
+  const isChosen = !data.isTimed && (path !== undefined || (data.live && named < 0))
+  const origin = isChosen && data.states[first] ? Number(first) : found.start
+  let edges = isChosen ? (path ?? '').split('.').filter(Boolean).map(Number) : [...found.taken], failure = null
+  try {
+    edges = await follow(origin, edges)
+  } catch (error) {
+    [edges, failure] = [[], error]
+  }
+  [tab, start, taken, isOwn, entry] = [asked, origin, edges, Boolean(isChosen) && edges.length > 0, null]
+  $('exported').close()
+  drawFrame()
+  go(Number(moment ?? taken.length), false, isQuiet)
+  if (failure) showError(failure)
 }
 
 const KEYS = {
@@ -165,24 +254,36 @@ const KEYS = {
   Home: () => go(0), End: () => go(taken.length), Escape: () => isOffTrace() && back(), t: changeTheme,
 }
 
+/** Return whether a key is meant for the run, and not for the browser, the slider, the dialog or the table. */
+function isForRun({ key, target, ctrlKey, metaKey, altKey }) {
+  if (ctrlKey || metaKey || altKey || $('exported').open) return false
+  if (target === $('slider') && key.startsWith('Arrow')) return false
+  if (!isBelowTable || key === 't') return true
+  const { top, bottom } = $('run').getBoundingClientRect()
+  return top < innerHeight && bottom > 0 && !target.closest('.table, .picture')
+}
+
 addEventListener('keydown', (event) => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.type === 'range') return
-  const option = /^[1-9]$/.test(event.key) && document.querySelectorAll('.next')[event.key - 1]
+  const option = /^[1-9]$/.test(event.key) && $('detail').querySelectorAll('.next')[event.key - 1]
   const act = KEYS[event.key] ?? (option && (() => option.click()))
-  if (!act) return
+  if (!act || !isForRun(event)) return
   event.preventDefault()
   act()
 })
 addEventListener('resize', () => show(true))
-addEventListener('hashchange', () => location.reload())
+addEventListener('hashchange', () => ADDRESS.test(location.hash) && openAddress(isBelowTable))
 
-// The URL fragment holds the promise, the selected step and the reader's run.
-const [, asked, moment, path] = location.hash.match(/^#([^/]*)\/(\d+)(?:~([\d.]*))?$/) ?? []
-tab = Math.max(0, asked === undefined ? data.chosen : data.tabs.findIndex((one) => one.name === decodeURIComponent(asked)))
-const chosen = path?.split('.').filter(Boolean).map(Number)
-taken = await follow(chosen ?? (data.live && !moment ? [] : [...promise().taken]))
-position = moment === undefined ? taken.length : Math.min(Number(moment), taken.length)
+$('back').append(icon('left'))
+$('forward').append(icon('right'))
+$('back').onclick = () => move(-1)
+$('forward').onclick = () => move(1)
+$('slider').oninput = () => go(Number($('slider').value))
+$('count').onclick = () => $('side').classList.toggle('open')
+$('theme').onclick = changeTheme
+$('export').onclick = exportRun
+$('copy').onclick = copyTest
+$('close').onclick = () => $('exported').close()
+
 if (location.hash === '#picture') document.documentElement.classList.add('as-picture')
-drawFrame()
 drawRoles()
-show(isNarrow())
+await openAddress(isNarrow() || isBelowTable)

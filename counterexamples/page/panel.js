@@ -35,7 +35,7 @@ function drawStory(visited, steps) {
     const classes = ['row', isNow && 'now', step.number > position && 'later', step.source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' '), style: padding },
       at > 0 && at === taken.length && el('p', { class: 'divider' }, data.continuationHeading),
-      el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => select(step.number) },
+      el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number)),
         el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),
         writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (note ? 'blamed' : 'written') }, write))),
@@ -49,7 +49,7 @@ function drawStory(visited, steps) {
       isFound && specification[step.number] && el('span', { class: 'specification' }, specification[step.number]))
   }))
   $('story').style.paddingBottom = `${ruleHeight(steps.length + 1)}px`
-  $('end').replaceChildren(verdictOn(visited[taken.length]), ...(isFound ? conclusion() : []))
+  $('end').replaceChildren(verdictOn(visited), ...(isFound ? conclusion() : []))
 }
 
 /** Return the values that break the promise, and how the run goes on if it ends in a trap. */
@@ -60,23 +60,29 @@ function conclusion() {
 
 const violationIcon = () => (promise().mark === '!' ? 'exclamation' : 'cross')
 
-function verdictOn(end) {
-  const { kind, title, outcome, name } = promise()
+const hasNoSteps = (state) => !data.isTimed && state.next && !state.next.length
+
+function verdictOn(visited) {
+  const { kind, title, outcome, name } = promise(), end = visited[taken.length]
   if (!isOffTrace() && taken.length && outcome === 'unknown') return el('p', { class: 'end' }, icon('question'), title)
   if (!isOffTrace() && taken.length) return el('p', { class: outcome === 'violated' ? 'end bad' : 'end good' }, icon(outcome === 'violated' ? violationIcon() : 'tick'), title)
-  if (end.distance === 0) return el('p', { class: 'end bad' }, icon(violationIcon()), end.reason || `“${name}” is violated.`)
+  const broken = visited.find((state) => state.distance === 0)
+  if (broken) return el('p', { class: 'end bad' }, icon(violationIcon()), broken.reason || `“${name}” is violated.`)
+  if (visited.some((state) => state.distance === REACHED)) return el('p', { class: 'end good' }, icon('tick'), `“${name}” is reached.`)
+  if (data.isTimed) return el('p', { class: 'end' }, 'The check found no run for this promise.')
   if (end.distance === NEVER && outcome === 'violated') return el('p', { class: 'end good' }, icon('tick'), `Avoided: from here “${name}” cannot be violated.`)
-  if (end.next && !end.next.length) return el('p', { class: 'end' }, 'The run ends here.')
+  if (hasNoSteps(end)) return el('p', { class: 'end' }, 'The run ends here.')
   return el('p', { class: 'end' }, kind === 'over time' ? 'Continue: choose what happens next.' : 'Choose what happens next.')
 }
 
 /** Return the status of the promise in the selected state. */
 function statusOf(state) {
   const { kind, loop, outcome, title } = promise()
-  const isFound = !isOffTrace() && taken.length > 0, isEnd = isFound && position === taken.length
+  const isFound = !isOffTrace() && taken.length > 0, isEnd = isFound && position >= taken.length
   const left = counted(taken.length - position, 'step')
   const say = (mark, words, tone = '') => el('p', { class: `fate ${tone}` }, icon(mark), words)
-  if (state.distance === 0 || (isEnd && loop === null && outcome === 'violated')) return say(violationIcon(), state.reason || title, 'bad')
+  if (state.distance === 0 || (isEnd && loop === null && outcome === 'violated')) return say(violationIcon(), state.reason || (isOffTrace() ? `“${promise().name}” is violated` : title), 'bad')
+  if (state.distance === REACHED) return say('tick', 'Reached', 'good')
   if (state.distance === NEVER) return say('tick', outcome === 'violated' ? 'Safe: no violation is reachable from here' : 'It holds on every path from here', 'good')
   if (state.distance !== UNKNOWN) return say('clock', `Not violated yet; a violation is ${counted(state.distance, 'step')} away`)
   if (isFound && kind === 'possible') return isEnd ? say('tick', 'Reached', 'good') : say('clock', `Reached in ${left}`)
@@ -93,18 +99,21 @@ function badgeOf(step) {
   if (distance === NEVER && consumesFault(step)) return el('span', { class: 'badge' }, isFault ? 'uses up a fault' : 'message lost')
   if (distance === NEVER) return el('span', { class: 'badge good' }, 'avoids it')
   if (distance === 0) return el('span', { class: 'badge bad' }, 'violates it')
+  if (distance === REACHED) return el('span', { class: 'badge good' }, 'reaches it')
   return distance === UNKNOWN ? null : el('span', { class: 'badge' }, `${counted(distance, 'step')} from a violation`)
 }
 
-const MAX_OPTIONS = 6
+const MAX_OPTIONS = 9  // one for each key
 let showsAllOptions = false
 
 /**
  * Return the steps enabled in a state, with the one that was taken first, and the number of steps that change nothing.
  */
 function optionsIn(here) {
-  const own = taken[position]
+  const own = route()[position]
   const all = (here.next || []).map((step, edge) => ({ ...actionOf(step[0]), target: step[1], edge, distance: distanceAfter(step) }))
+  // Equal states of a timed run may differ in their clocks, so the steps of one are not those of the other.
+  if (data.isTimed) return { options: all.filter((one) => one.edge === own), idle: 0 }
   const options = all.filter((one) => one.target !== here.number || one.edge === own)
   const rank = (one) => (one.edge === own ? -9 : consumesFault(one) ? 5 : one.distance === NEVER ? -1 : one.distance === 0 ? 0 : 1)
   return { options: options.sort((a, b) => rank(a) - rank(b)), idle: all.length - options.length }
@@ -112,21 +121,22 @@ function optionsIn(here) {
 
 function drawOptions(here) {
   const isBroken = here.distance === 0 || (!isOffTrace() && promise().outcome === 'violated')
-  const isOver = isBroken && taken.length > 0 && position === taken.length && promise().kind !== 'over time'
+  const isOver = isBroken && taken.length > 0 && position >= taken.length && promise().kind !== 'over time'
   if (isOver) return []
   const { options, idle } = optionsIn(here)
   const saving = here.distance > 0 ? options.filter((one) => one.distance === NEVER && !consumesFault(one)).length : 0
   const parts = [el('h3', {}, position < taken.length ? 'What could happen next' : 'What can happen next', saving > 0 && el('span', { class: 'badge good' }, `${counted(saving, 'safe step')}`))]
-  if (!here.next) parts.push(el('p', { class: 'small' }, 'This file does not contain the next steps. ', el('code', {}, 'everyway explore'), ' can compute them.'))
-  else if (!options.length) parts.push(el('p', { class: 'small' }, 'Nothing: the run ends here.'))
+  if (!here.next && !data.isTimed) parts.push(el('p', { class: 'small' }, 'This file does not contain the next steps. ', el('code', {}, 'everyway explore'), ' can compute them.'))
+  else if (!options.length && !data.isTimed) parts.push(el('p', { class: 'small' }, 'Nothing: the run ends here.'))
   const shown = showsAllOptions ? options : options.slice(0, MAX_OPTIONS)
-  shown.forEach((one, at) => parts.push(el('button', { class: one.edge === taken[position] ? 'next own' : 'next', onclick: () => take(one.edge) },
-    el('kbd', { 'aria-hidden': 'true' }, String(at + 1)),
+  shown.forEach((one, at) => parts.push(el('button', { class: one.edge === route()[position] ? 'next own' : 'next', onclick: () => take(one.edge) },
+    at < MAX_OPTIONS && el('kbd', { 'aria-hidden': 'true' }, String(at + 1)),
     el('span', { class: 'what' }, storyOf(one), one.writes.length > 0 && ` (${one.writes.join(', ')})`, one.isFault && el('span', { class: 'tag' }, 'fault'), one.edge === taken[position] && el('span', { class: 'small' }, isOffTrace() ? ' · in your run' : ' · what happened')),
-    here.distance > 0 && badgeOf(one))))
+    (here.distance > 0 || (one.distance === REACHED && here.distance !== REACHED)) && badgeOf(one))))
   const words = isOffTrace() ? [] : promise().ways[position] ?? []
-  words.forEach((story) => parts.push(el('div', { class: 'next' }, el('span', { class: 'what' }, story), el('span', { class: 'badge good' }, 'avoids it'))))
-  if (options.length > shown.length) parts.push(el('button', { class: 'more', onclick: () => { showsAllOptions = true; show(true) } }, `${options.length - shown.length} more`))
+  words.forEach((story) => parts.push(el('p', { class: 'way' }, el('b', {}, 'Would avoid it: '), story)))
+  if (data.isTimed) parts.push(el('p', { class: 'small' }, 'With time bounds, this page has only the runs that the check found. You cannot choose other steps.'))
+  if (options.length > shown.length) parts.push(el('button', { class: 'more', onclick: () => { showsAllOptions = true; show(true); $('detail').querySelectorAll('.next')[MAX_OPTIONS].focus() } }, `${options.length - shown.length} more`))
   if (idle) parts.push(el('p', { class: 'small' }, `${idle} more would change nothing.`))
   return parts
 }
@@ -154,8 +164,8 @@ function drawDetail(visited, steps) {
   const lines = isRecorded && promise().lines?.[position - 1]
   if (lines) parts.push(el('code', { class: 'source' }, lines))
   if (data.tabs.length > 1) {
-    const judged = data.tabs.map((one, at) => [one, data.distances[data.states[here.number][3]][at]]).filter(([one]) => ['always', 'never'].includes(one.kind))
-    parts.push(el('ul', { class: 'kept', 'aria-label': 'Promises in this state' }, judged.map(([one, fate]) => el('li', { class: fate === 0 && 'broken' }, fate === 0 ? '✕ ' : '✓ ', one.name))))
+    const judged = data.tabs.map((one, at) => [one, data.distances[data.states[here.number][3]][at]]).filter(([one, fate]) => ['always', 'never'].includes(one.kind) || fate === REACHED)
+    parts.push(el('ul', { class: 'kept', 'aria-label': 'Promises in this state' }, judged.map(([one, fate]) => el('li', { class: fate === 0 && 'broken' }, fate === 0 ? '✕ ' : '✓ ', one.name, fate === REACHED && ' (reached)'))))
   }
   if (step) {
     const changes = changesOf(step)
@@ -171,7 +181,7 @@ function drawDetail(visited, steps) {
         const [, to, words] = data.messages[item.message]
         const pending = isRepeated ? 'arrives in the next iteration' : 'in flight'
         const fate = visited.at(-1).cutOff.includes(item.message) ? 'cut off' : pending
-        const end = item.end ? el('button', { class: 'more', onclick: () => select(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : fate
+        const end = item.end ? el('button', { class: 'more', onclick: () => go(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : fate
         return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `to ${to}`), el('td', {}, end))
       })))
     }
@@ -200,11 +210,16 @@ function networkOf(here, steps) {
   return groups.flatMap(([heading, messages]) => [el('h3', {}, heading), el('table', {}, messages.map(rowOf))])
 }
 
-/** Return a table of the values in a state, for all fields that change in some state. */
+/** Return a table of the values in a state, for all fields that change in some state at a node of the same role. */
 function tableOf(here, step) {
-  return el('table', {}, data.locals.map(({ fields, states }, at) => {
+  const varies = ({ fields, states }, field) => {
+    const column = fields.indexOf(field)
+    return states.some((one) => one[2][column] !== states[0][2][column])
+  }
+  return el('table', {}, data.locals.map(({ fields }, at) => {
+    const alike = data.locals.filter((_, other) => data.nodes[other]?.role === data.nodes[at]?.role)
     const now = localOf(here, at).values, then = step ? localOf(step.before, at).values : now
-    const varied = fields.map((field, column) => [field, column]).filter(([, column]) => states.some((one) => one[2][column] !== states[0][2][column]))
+    const varied = fields.map((field, column) => [field, column]).filter(([field]) => alike.some((local) => varies(local, field)))
     const isDown = names.length && here.up[at] === '0'
     return [
       names.length > 0 && varied.length > 0 && el('tr', {}, el('th', { colspan: 2, scope: 'rowgroup' }, names[at] ?? 'shared', isDown && el('span', { class: 'tag' }, 'down'))),
@@ -214,12 +229,12 @@ function tableOf(here, step) {
   }))
 }
 
+/** Update the controls. They are never replaced, which would end a drag and lose the focus. */
 function drawDock() {
-  const last = taken.length
-  $('dock').replaceChildren(
-    el('button', { class: 'step', 'aria-label': 'One step back', disabled: position === 0, onclick: () => move(-1) }, icon('left')),
-    el('div', { class: 'count' },
-      el('button', { onclick: () => $('side').classList.toggle('open') }, position ? `Step ${position} of ${last}` : last ? `Start of ${counted(last, 'step')}` : 'The start', el('i', { class: 'grip' })),
-      last > 0 && el('input', { type: 'range', min: 0, max: last, value: position, 'aria-label': 'Step', oninput: (event) => go(Number(event.target.value), false, true) })),
-    el('button', { class: 'step', 'aria-label': 'One step forward', disabled: position === last, onclick: () => move(1) }, icon('right')))
+  const last = taken.length, atStart = last ? `Start of ${counted(last, 'step')}` : 'The start'
+  const count = position > last ? `Step ${position}, after the run` : position ? `Step ${position} of ${last}` : atStart
+  $('count').replaceChildren(count, el('i', { class: 'grip' }))
+  Object.assign($('slider'), { hidden: !last, max: last, value: position })
+  $('back').setAttribute('aria-disabled', position === 0)
+  $('forward').setAttribute('aria-disabled', position === route().length)
 }

@@ -8,20 +8,22 @@ const bytes = Uint8Array.from(atob(packed), (character) => character.charCodeAt(
 const unpacked = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate'))
 const data = await new Response(unpacked).json()
 
-const NEVER = -1, UNKNOWN = -2
+const NEVER = -1, UNKNOWN = -2, REACHED = -3
 const names = data.nodes.map((node) => node.id)
 const place = Object.fromEntries(names.map((name, position) => [name, position]))
 
 /** The index of the selected promise. */
 let tab = 0
-/** The reader's run: for each step, its index among the steps enabled in its state. */
-let taken = []
-/** The number of the selected step; 0 is the initial state. */
+/** The run that is shown: its initial state, and for each step its index among the steps enabled in its state. */
+let start = 0, taken = []
+/** Whether the reader has chosen that run. It then stays when another promise is selected. */
+let isOwn = false
+/** The number of the selected step, which may be in the continuation; 0 is the initial state. */
 let position = 0
 
 const promise = () => data.tabs[tab]
 
-/** Return the length of the shortest path from a state to a violation, or NEVER, or UNKNOWN. */
+/** Return the length of the shortest path from a state to a violation, or NEVER, or UNKNOWN. At a goal: REACHED. */
 const distance = (number) => data.distances[data.states[number][3]][tab]
 
 function stateOf(number) {
@@ -49,7 +51,7 @@ const repeatsAfter = () => promise().loop ?? promise().roundAfter ?? null
 
 /** Return the states that the reader's run visits, and its steps, followed by those of its continuation. */
 function currentRun() {
-  let here = stateOf(promise().start)
+  let here = stateOf(start)
   const visited = [here], steps = []
   for (const [edge, story] of [...taken.map((edge, at) => [edge, promise().stories?.[at]]), ...continuation()]) {
     const [action, target, breaks] = here.next[edge]
@@ -62,13 +64,16 @@ function currentRun() {
   return { visited, steps }
 }
 
-const isOffTrace = () => taken.length !== promise().taken.length || taken.some((edge, at) => edge !== promise().taken[at])
+/** Return the index of each step that has a row: those of the run, and those of its continuation. */
+const route = () => [...taken, ...continuation().map(([edge]) => edge)]
+
+const isOffTrace = () => start !== promise().start || taken.length !== promise().taken.length || taken.some((edge, at) => edge !== promise().taken[at])
 
 /** Return the number of leading steps that the reader's run shares with the run that was found. */
 function commonSteps() {
   const found = promise().taken
   let same = 0
-  while (same < taken.length && taken[same] === found[same]) same++
+  while (start === promise().start && same < taken.length && taken[same] === found[same]) same++
   return same
 }
 
@@ -134,6 +139,14 @@ function withTracks(messages) {
   return messages
 }
 
+/** Return the server's response to a request. The message of an error is meant for the reader. */
+async function request(path, query) {
+  const response = await fetch(`${path}?${new URLSearchParams({ token: data.live, ...query })}`).catch(() => null)
+  if (response?.ok) return response
+  if (response?.status === 500) throw new Error(await response.text())
+  throw new Error('The server of this page does not answer. Run “everyway explore” again, and open its new address.')
+}
+
 /**
  * Request the steps out of a state from the server, unless the page has them. The page says how many rows of each
  * table it has, because the server also serves other tabs.
@@ -142,7 +155,7 @@ async function fetchSteps(number) {
   if (!data.live || data.states[number][5]) return
   const tables = [data.strings, data.messages, data.actions, data.distances, ...data.locals.map(({ states }) => states)]
   const known = tables.map((table) => table.length)
-  const answer = await fetch(`/more?token=${data.live}&state=${number}&known=${known.join('.')}`)
+  const answer = await request('/more', { state: number, known: known.join('.') })
   const more = await answer.json()
   const added = [more.strings, more.messages, more.actions, more.distances, ...more.locals]
   // Another answer may have added some of these rows in the meantime.
@@ -153,8 +166,8 @@ async function fetchSteps(number) {
 }
 
 /** Load the states of a run, and return as many of its steps as exist. */
-async function follow(edges) {
-  let number = promise().start
+async function follow(first, edges) {
+  let number = first
   await fetchSteps(number)
   for (const [at, edge] of edges.entries()) {
     number = data.states[number][5][edge]?.[1]

@@ -18,7 +18,10 @@ from socketserver import TCPServer
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
+from attrs import evolve
+
 from everyway.api.report import Report
+from everyway.api.schedules import replay_schedule, spell
 from everyway.api.views.regression import source
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.page import Space, as_html, as_json
@@ -57,9 +60,8 @@ class PageBackend:
         ):
             return "application/json", as_json(self._expand(int(query["state"]), query.get("known", "")))
         if path == "/test":
-            return "text/plain", self._test(
-                query.get("promise", ""), query.get("start", ""), query.get("way", "")
-            )
+            tab, start = int(query.get("tab", "")), int(query.get("start", ""))
+            return "text/plain", self._test(tab, start, query.get("way", ""))
         return None
 
     def _expand(self, number: int, known: str) -> dict[str, Any]:
@@ -79,16 +81,19 @@ class PageBackend:
             "locals": [space.told(place, next(lengths, 0)) for place in range(len(space.locals))],
         }
 
-    def _test(self, promise: str, start: str, way: str) -> str:
-        """Return a test that replays a path, given as its initial state and the dot-separated indices of its steps."""
-        number, steps = int(start), []
+    def _test(self, tab: int, start: int, way: str) -> str:
+        """Return a test of a tab's promise on a path: its initial state, and the dot-separated indices of its steps."""
+        if not self._report.verdicts:
+            raise UsageError("the model has no promises, so a test would have nothing to assert.")
+        number, steps = start, []
         for edge in filter(None, way.split(".")):
             action, number = self._space.expand(number)[int(edge)]
-            steps.append(str(action))
-        try:
-            return source(self._report.system, promise, steps, check=self._report.check)
-        except UsageError as error:
-            return f"# {error}\n"
+            steps.append(spell(action))
+        check, prop = self._report.check, self._report.verdicts[tab].property
+        replay = replay_schedule(evolve(check, properties=[prop]), steps, None)
+        is_decided = replay.is_conclusive or replay.violation is not None
+        comment = "" if is_decided else "These steps cannot decide the promise, so this test checks all runs."
+        return source(self._report.system, prop.name, steps, comment, check=check)
 
 
 class _Server(ThreadingHTTPServer):
@@ -156,7 +161,7 @@ class _Handler(BaseHTTPRequestHandler):
             return
         try:
             answer = self.server.answer(url.path, query)
-        except EverywayError as error:  # in a state that the check did not reach
+        except EverywayError as error:  # in a state that the check did not reach, or no test can be written
             print(f"error: {printable_lines(str(error))}", file=sys.stderr)
             self._send(500, "text/plain", str(error))
             return

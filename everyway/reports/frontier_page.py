@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import math
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -13,7 +13,9 @@ from everyway.answer.case import case_of
 from everyway.answer.shown_breaks import breaks_despite_repairs, breaks_to_show, is_confirmed
 from everyway.api.views.captions import short_subject
 from everyway.api.views.run_page import page_data
-from everyway.automatic.frontier.frontier import Break, Frontier, Standing
+from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.budgets import only
 from everyway.counterexamples.drawing.canvas import escaped
 from everyway.counterexamples.drawing.document import INLINE_SCRIPTS, html_page
 from everyway.counterexamples.drawing.svg import to_svg
@@ -35,6 +37,11 @@ _CLASSES = {
     LineKind.KNOWN_LIMIT: "limit",
     LineKind.UNDECIDED: "soft",
 }
+_KEY = {LineKind.BUG: "red: a bug", LineKind.KNOWN_LIMIT: "purple: a known limit of the design"}
+_LABELS = {"covered": "decided for all promises", "not covered": "undecided for some promise"}
+"""A single row of the table may reach further than these lines."""
+_LEADING_ID = "head"
+"""The element of the run page at which the leading run begins."""
 _STYLE = """
 .frontier { max-width: 1440px; margin: 0 auto; padding: 18px 28px; border-bottom: 1px solid var(--line);
   display: block; overflow-wrap: anywhere;
@@ -43,9 +50,14 @@ _STYLE = """
   & :is(.table, .picture) { overflow-x: auto } & table { width: auto; table-layout: auto; font-size: inherit }
   & :is(th, td) { width: auto; white-space: nowrap; text-align: right; padding: .1rem 0 .1rem 1.6rem }
   & th[scope=col] { color: var(--soft); border: 0 } & th:first-child { text-align: left; padding-left: 0 }
-  & td[colspan] { text-align: left; white-space: normal; border: 0 }
+  & td[colspan] { text-align: left; white-space: normal; border: 0 } & a { color: inherit }
+  & th:first-child, & td[colspan] span { position: sticky; left: 0; background: var(--background) }
+  & td[colspan] span { display: block; width: fit-content; max-width: 80vw }
+  & :target { scroll-margin-top: .6rem } & :target > summary, & p:target { background: var(--chosen) }
   & .caveat { border-left: 3px solid var(--soft); padding-left: .6rem; margin: .5rem 0 }
   & img { margin: .6rem 0; max-width: max(100%, 44rem); height: auto }
+  @media (max-width: 900px) { padding-inline: 14px; & :is(th, td) { padding-left: .8rem }
+    & th:first-child { white-space: normal; overflow-wrap: break-word; min-width: 8rem; padding-right: .4rem } }
 }
 """
 
@@ -56,27 +68,67 @@ class Runs(NamedTuple):
     leading: str
     """The body of the run page of the run that every output shows; empty if there was no time for that."""
     others: Sequence[str]
+    links: Mapping[tuple[str, str], str] = {}
+    """For the promise and the kind of fault of each failing cell: the id of the element that has its run."""
 
 
 def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) -> Runs:
     """Draw the runs, the most telling first, until ``must_abort`` returns true."""
+    cells = {
+        (standing.property.name, kind): found
+        for standing in rows(frontier)
+        for kind in columns(frontier)
+        if (found := _break_of_cell(standing, kind)) is not None
+    }
     breaks = (
         *breaks_to_show(frontier),
         *breaks_despite_repairs(frontier),
         *frontier.all_breaks,
         *frontier.unconfirmed,
+        *cells.values(),
     )
     if not breaks:
         return Runs("", ())
     distinct: dict[Hashable, Break] = {}
-    for found in breaks:  # the search with fair repairs may have found the same run again
-        steps = tuple(str(visit.action) for visit in found.verdict.path or ())
-        distinct.setdefault((found.verdict.property.name, str(found.combination), steps), found)
+    for found in breaks:
+        distinct.setdefault(_identity(found), found)
     first = breaks[0]
-    diagrams = [_diagram(found, must_abort, is_open=found is first) for found in distinct.values()]
+    ids = {key: f"run-{number}" for number, key in enumerate(distinct, 1)}
+    diagrams = {
+        key: _diagram(one, ids[key], must_abort, is_open=one is first) for key, one in distinct.items()
+    }
     is_drawable = not frontier.is_interrupted and case_of(first).run(must_abort) is not None
     page = try_until(math.inf, partial(_run_page, first), must_abort) if is_drawable else None
-    return Runs("", diagrams) if page is None else Runs(page, diagrams[1:])
+    order = list(dict.fromkeys(map(_identity, (first, *cells.values(), *breaks))))  # as in the table
+    if page is not None:
+        ids[order.pop(0)] = _LEADING_ID
+    links = {place: ids[_identity(found)] for place, found in cells.items()}
+    return Runs(page or "", [diagrams[key] for key in order], links)
+
+
+def _identity(found: Break) -> Hashable:
+    """Return a value that is equal for equal runs. The search with fair repairs may have found a run again."""
+    steps = tuple(str(visit.action) for visit in found.verdict.path or ())
+    return found.verdict.property.name, str(found.combination), steps
+
+
+def _break_of_cell(standing: Standing, kind: str) -> Break | None:
+    """Return the run because of which a cell fails or stalls; None if it does not, or the run was not kept."""
+    known, deciding = cell(standing, kind), standing.deciding(kind)
+    if known.is_ignored:
+        return _break_of_cell(standing, "crashes")
+    runs = deciding.breaks_under(kind, ANY)
+    runs += [
+        found
+        for found in (deciding.despite_repairs, deciding.unconfirmed, deciding.further_stall)
+        if found is not None and found.combination == Combination(only(kind, known.stalls_at or known.number))
+    ]
+    if known.stalls_at:
+        return next((found for found in runs if not is_confirmed(found)), None)
+    fitting = (
+        found for found in runs if is_confirmed(found) and found.is_mistake == (known.kind is LineKind.BUG)
+    )
+    return min(fitting, key=lambda found: found.order, default=None) if known.kind in _KEY else None
 
 
 def _run_page(found: Break) -> str:
@@ -110,7 +162,7 @@ def frontier_page(
         f"<h1>{escaped(headline)}</h1>",
         f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict)}</p>',
         f"<p>In every check, {escaped(conditions)}.</p>" if conditions else "",
-        *_table(frontier),
+        *_table(frontier, runs.links),
         *_promises_without_row(frontier),
         *(f"<p><b>Recovery:</b> {escaped(line)}</p>" for line in recovery_lines(frontier)),
         *(f'<p class="small"><b>{label}</b> {escaped(text)}</p>' for label, text in legend(frontier).items()),
@@ -129,7 +181,7 @@ def frontier_page(
     )
 
 
-def _table(frontier: Frontier) -> Iterator[str]:
+def _table(frontier: Frontier, links: Mapping[tuple[str, str], str]) -> Iterator[str]:
     standings, kinds = rows(frontier), columns(frontier)
     if not standings:
         return
@@ -141,11 +193,23 @@ def _table(frontier: Frontier) -> Iterator[str]:
         yield f'<tr><th scope="row">{_label(frontier, standing)}</th>'
         for kind in kinds:
             known = cell(standing, kind)
-            yield f'<td class="{_CLASSES[known.kind]}">{known.text}</td>'
+            text = _link(known.text, links.get((standing.property.name, kind)))
+            yield f'<td class="{_CLASSES[known.kind]}">{text}</td>'
         yield "</tr>"
         for note, tone in footnotes(standing, kinds):
-            yield f'<tr><td colspan="{len(kinds) + 1}" class="{_CLASSES[tone]}">{escaped(note)}</td></tr>'
+            yield f'<tr><td colspan="{len(kinds) + 1}" class="{_CLASSES[tone]}"><span>{escaped(note)}</span></td></tr>'
     yield "</table></div>"
+    used = {cell(standing, kind).kind for standing in standings for kind in kinds}
+    key = [f'<span class="{_CLASSES[kind]}">{words}</span>' for kind, words in _KEY.items() if kind in used]
+    key += ["an underlined cell leads to its run"] if links else []
+    if key:
+        yield f'<p class="small">{" · ".join(key)}</p>'
+
+
+def _link(text: str, target: str | None) -> str:
+    """Return a link that goes to a run and unfolds it; without a target, the text alone."""
+    unfold = f"document.getElementById('{target}').open = true"
+    return text if target is None else f'<a href="#{target}" onclick="{unfold}">{text}</a>'
 
 
 def _promises_without_row(frontier: Frontier) -> Iterator[str]:
@@ -168,10 +232,11 @@ def _caveats(frontier: Frontier) -> Iterator[str]:
         "notice": frontier.notices,
     }
     for label, lines in sections.items():
-        yield from (f'<p class="caveat"><b>{label.capitalize()}:</b> {escaped(line)}</p>' for line in lines)
+        lead = _LABELS.get(label, label).capitalize()
+        yield from (f'<p class="caveat"><b>{lead}:</b> {escaped(line)}</p>' for line in lines)
 
 
-def _diagram(found: Break, must_abort: Callable[[], bool] | None, *, is_open: bool = False) -> str:
+def _diagram(found: Break, element_id: str, must_abort: Callable[[], bool] | None, *, is_open: bool) -> str:
     """Return a line on a run, which unfolds to its diagram if there is time to draw that."""
     trace = case_of(found).run(must_abort)
     if is_confirmed(found):
@@ -181,11 +246,11 @@ def _diagram(found: Break, must_abort: Callable[[], bool] | None, *, is_open: bo
         result = f"undecided: {kind}, with {found.combination.describe()}"
     words = escaped(f"{claim_of(found.verdict.property)}: {result}")
     if trace is None or not (svg := try_until(math.inf, partial(to_svg, trace, "auto"), must_abort)):
-        return f"<p>{words}</p>"
+        return f'<p id="{element_id}">{words}</p>'
     # Embed it as an image, so that the ids and styles of different diagrams cannot collide.
     data = base64.b64encode(svg.encode()).decode()
     return (
-        f"<details{' open' if is_open else ''}><summary>{trace.mark} {words}</summary>"
-        f'<div class="picture" tabindex="0"><img loading="lazy" alt="Diagram of the run: {escaped(trace.summary)}" '
+        f'<details id="{element_id}"{" open" if is_open else ""}><summary>{trace.mark} {words}</summary>'
+        f'<div class="picture" tabindex="0"><img alt="Diagram of the run: {escaped(trace.summary)}" '
         f'src="data:image/svg+xml;base64,{data}"></div></details>'
     )

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import socket
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import suppress
 from http.client import HTTPConnection
@@ -44,14 +43,6 @@ def status(port: int, path: str, host: str = "") -> int:
     return connection.getresponse().status
 
 
-def wait_for(browser: Browser, condition: str) -> None:
-    for _ in range(1200):
-        if browser(condition):
-            return
-        time.sleep(0.05)
-    pytest.fail(f"never true: {condition}")
-
-
 def test_requests_need_the_token_and_a_loopback_host(
     served: tuple[PageBackend, int],
 ) -> None:
@@ -61,7 +52,7 @@ def test_requests_need_the_token_and_a_loopback_host(
     assert status(port, "/more?state=0&token=wrong") == 403
     assert status(port, f"/?token={walker.token}", host="evil.example") == 403
     assert status(port, f"/more?state=99999999&token={walker.token}") == 404
-    assert status(port, f"/test?start=0&way=999&token={walker.token}") == 404
+    assert status(port, f"/test?tab=0&start=0&way=999&token={walker.token}") == 404
 
 
 def test_idle_and_unfinished_connections_do_not_block_others(served: tuple[PageBackend, int]) -> None:
@@ -113,12 +104,9 @@ def test_the_page_expands_new_states_and_exports_the_path_as_a_test(
         assert browser.text("#detail h2") == "The start"
         for number in range(1, 8):
             browser.press("1")
-            wait_for(
-                browser,
-                f"document.querySelector('#dock .count button').textContent == 'Step {number} of {number}'",
-            )
-        browser("document.querySelector('#foot details:last-of-type summary').click()")
-        wait_for(browser, "document.getElementById('test').textContent.includes('def test_')")
+            browser.wait_for(f"document.getElementById('count').textContent == 'Step {number} of {number}'")
+        browser.click("#export")
+        browser.wait_for("document.getElementById('test').textContent.includes('def test_')")
         source = browser("document.getElementById('test').textContent")
         assert browser.errors == []
     assert source.count(" receives ") >= 3
@@ -135,7 +123,7 @@ def walk(browser, choices):
     for choice in choices:
         before = browser("location.hash")
         browser(f"{{ const all = document.querySelectorAll('.next'); all[{choice} % all.length].click() }}")
-        wait_for(browser, f"location.hash !== {before!r}")
+        browser.wait_for(f"location.hash !== {before!r}")
     return browser("[...document.querySelectorAll('.row .pick')].map((row) => row.textContent)")
 
 
@@ -154,7 +142,7 @@ def test_a_run_survives_a_reload_and_goes_on_in_a_second_tab(served):
         longer = walk(second, [0, 0])
         assert walk(first, [0, 0]) == longer
         first("window.isOld = true; location.reload()")
-        wait_for(first, "!window.isOld && !!document.querySelector('h1')")
+        first.wait_for("!window.isOld && !!document.querySelector('h1')")
         assert walk(first, []) == longer
         first.press("Home", "ArrowRight")
         marked = first(

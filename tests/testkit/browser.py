@@ -9,7 +9,7 @@ import os
 import shutil
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, Self
 
@@ -161,8 +161,9 @@ class Browser:
     def open(self, address: Path | str) -> None:
         """Open a page, and wait until it shows something."""
         self.send("Page.navigate", url=f"file://{address}" if isinstance(address, Path) else address)
+        is_drawn = "!!document.querySelector('h1') && !document.querySelector('#head:empty')"
         for _ in range(200):
-            if self("document.readyState === 'complete' && !!document.querySelector('h1')"):
+            if self(f"document.readyState === 'complete' && {is_drawn}"):
                 return
             time.sleep(0.05)
         raise RuntimeError(f"nothing to see at {address}: {self.errors}")
@@ -183,6 +184,50 @@ class Browser:
             common = {"key": key, "windowsVirtualKeyCode": code}
             self.send("Input.dispatchKeyEvent", type="keyDown", **common, **text)
             self.send("Input.dispatchKeyEvent", type="keyUp", **common)
+
+    def allow_downloads_and_clipboard(self, folder: Path) -> None:
+        """Let the page use the clipboard, and save files in a folder."""
+        context = {"browserContextId": self._context}
+        self.send("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(folder), **context)
+        self.send(
+            "Browser.grantPermissions",
+            permissions=["clipboardReadWrite", "clipboardSanitizedWrite"],
+            **context,
+        )
+
+    def wait_until(self, is_done: Callable[[], object], what: str = "") -> None:
+        """Wait until a function returns a true value."""
+        for _ in range(1200):
+            if is_done():
+                return
+            time.sleep(0.05)
+        pytest.fail(f"never true: {what or is_done}; errors: {self.errors}")
+
+    def wait_for(self, condition: str) -> None:
+        """Wait until a JavaScript expression is true."""
+        self.wait_until(lambda: self(condition), condition)
+
+    def is_in_view(self, selector: str) -> bool:
+        """Return whether the first element of a selector is in the window from top to bottom, and not covered."""
+        return self(f"""(() => {{
+            const element = document.querySelector({json.dumps(selector)}), box = element.getBoundingClientRect()
+            const x = box.left + Math.min(box.width / 2, 50)
+            return [box.top + 3, box.bottom - 3].every((y) => element.contains(document.elementFromPoint(x, y)))
+        }})()""")
+
+    def drag(self, selector: str, *shares: float) -> None:
+        """Press the mouse on an element, move it, and release it. The positions are shares of the element's width."""
+        box = self(f"document.querySelector({json.dumps(selector)}).getBoundingClientRect().toJSON()")
+        moves = [("mouseMoved", share) for share in shares[1:]]
+        for kind, share in [("mousePressed", shares[0]), *moves, ("mouseReleased", shares[-1])]:
+            place = {"x": box["left"] + share * box["width"], "y": box["top"] + box["height"] / 2}
+            self.send("Input.dispatchMouseEvent", type=kind, button="left", buttons=1, clickCount=1, **place)
+
+    def click(self, selector: str) -> None:
+        """Click on the middle of an element with the mouse, after scrolling to it if it is not in view."""
+        if not self.is_in_view(selector):
+            self(f"document.querySelector({json.dumps(selector)}).scrollIntoView({{block: 'center'}})")
+        self.drag(selector, 0.5)
 
     def text(self, selector: str) -> str:
         """Return the text of the first element that a selector finds."""

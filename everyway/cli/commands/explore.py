@@ -27,6 +27,7 @@ from everyway.language import Faults, Protocol
 from everyway.support.shell import command_line
 
 DEFAULT_SECONDS = 10.0
+TIMED_LIMIT = "With time bounds you cannot choose steps: the page has only the check's runs."
 
 
 @command(
@@ -80,7 +81,8 @@ def explore(
     backend = PageBackend(found, command_line(["everyway", "explore", *words]))
     with create_server(backend, port) as server:
         address = page_url(backend, server)
-        typer.echo(f"{address}\nPress Ctrl-C to stop.", file=results())
+        limit = f"{TIMED_LIMIT}\n" if found.check.time_mode.is_timed else ""
+        typer.echo(f"{address}\n{limit}Press Ctrl-C to stop.", file=results())
         results().flush()
         if browser:
             webbrowser.open(address)
