@@ -1,7 +1,7 @@
 // The dialog that offers the run as a test. It is modal, so the run cannot change while its test is shown.
 
 const hasStoredTest = () => !isOffTrace() && Boolean(promise().test)
-const canExport = () => hasStoredTest() || (Boolean(data.live) && !data.isTimed && taken.length > 0)
+const canExport = () => hasStoredTest() || (Boolean(data.live) && !data.isTimed)
 
 /** Return the source of a test for the run that is shown. */
 async function testOfRun() {
