@@ -3,7 +3,8 @@
 Each counterexample tells how far a duration must move to rule it out (``timer_races.py``). The search checks that
 value, moves on by a factor while the promise still fails, and bisects once it holds. A promise need not be monotonic in
 a duration, so nothing is inferred about other values. A timeout is checked as a range that begins at the value.
-That covers each value in it, and rejects one that only avoids a coincidence.
+That covers each value in it, and rejects one that only avoids a coincidence. The range that is named ends before the
+first value that has a side effect.
 """
 
 from __future__ import annotations
@@ -13,13 +14,14 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from fractions import Fraction
+from functools import cache
 from typing import NamedTuple, cast
 
 from attrs import evolve
 
 from everyway.counterexamples.causes.timer_races import Race, reversed_race, simplest_race
 from everyway.counterexamples.explaining.timed_run import with_last_timeout, with_race
-from everyway.counterexamples.runs.spans import Span, find_spans
+from everyway.counterexamples.runs.spans import Span, find_spans, with_send_times
 from everyway.counterexamples.trace import Remedy, Trace
 from everyway.explorer import Check, Outcome, Verdict
 from everyway.explorer.conclusion.single_check import search_and_conclude
@@ -30,14 +32,17 @@ from everyway.explorer.engine import Allowance
 from everyway.explorer.growth.probe import probe_growth
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.resolvers.promises import promised
-from everyway.invariants.machinery.property import claim_of
+from everyway.explorer.safeguards.audit import engine_fault
+from everyway.explorer.verdict import UndecidedBy
+from everyway.invariants.machinery.property import Property, claim_of, every_step
+from everyway.language.action import Action, Kind
 from everyway.language.boundary import parts_of
-from everyway.language.finding import BOUND_TOO_NARROW
+from everyway.language.faults import Faults
 from everyway.language.time.clocks import Clocks
-from everyway.language.time.rules import DurationChange, DurationKey, changed
+from everyway.language.time.rules import DurationChange, DurationKey, Timing, changed
 from everyway.language.world import World
 from everyway.support.duration import Interval, format_time
-from everyway.support.errors import EverywayError
+from everyway.support.errors import EverywayError, ModelError, UsageError
 from everyway.support.naming import enumerated
 
 REMEDY_WORK, CHECK_WORK = 4.5, 3.0
@@ -69,7 +74,10 @@ class _Candidate(NamedTuple):
     def describe(self, change: DurationChange) -> str:
         """Return what holds after a change, without a full stop."""
         value, takes = format_time(change.seconds), change.applied(self.now)
+        interval = f"exactly {takes}" if takes.low == takes.high else str(takes).replace("..", " to ")
         match self.kind:
+            case "length" if takes.low:
+                return f"Holds if {self.name} last {interval}"
             case "length":
                 return f"Holds if {self.name} last at most {value}"
             case "deadline":
@@ -78,7 +86,16 @@ class _Candidate(NamedTuple):
                 limit = "raised to at least" if change.is_longer else "capped at"
                 longest = format_time(self.now.high or self.now.low)
                 return f"Holds with {self.name} {limit} {value} (now up to {longest})"
-        return f"Holds with {self.name} from {str(takes).replace('..', ' to ')} (now {self.now})"
+        word = "of" if takes.high in (None, takes.low) else "from"
+        return f"Holds with {self.name} {word} {interval} (now {self.now})"
+
+
+class _SideEffects(NamedTuple):
+    """What a change does besides making its promise hold."""
+
+    broken_promises: tuple[str, ...] = ()
+    has_new_timeout: bool = False
+    """Whether a timeout fires in a run without faults, which it never did before."""
 
 
 class _UndecidedError(Exception):
@@ -113,7 +130,9 @@ class _RemedySearch:
         self._check = check
         self._bounds, self.drift = check.time_bounds, check.time_bounds.timing.drift
         self._work_left = REMEDY_WORK
+        self._allowance = Allowance(CHECK_WORK, is_one_of_many=True)
         self.spans = _spans_of(check, verdict)
+        self._failures = cache(self._find_failures)
 
     def candidates(self, trace: Trace) -> list[_Candidate]:
         """Return those that can rule out the run. The order is a guess, which decides only which remedy is found."""
@@ -177,7 +196,7 @@ class _RemedySearch:
                 further = (least + holds) // 2 if holds < len(changes) else _scaled(changes, least)
                 position = least if small_steps > 0 else further
                 small_steps -= 1
-                if (run := self._counterexample(changes[position])) is None:
+                if (run := self._counterexample(changes[position], spans)) is None:
                     holds = position
                 else:
                     fails, spans = position, run
@@ -195,55 +214,104 @@ class _RemedySearch:
             return None
         return bisect_left(candidate.changes, True, start + 1, key=rules_out)
 
-    def _counterexample(self, change: DurationChange) -> list[Span] | None:
-        """Return the spans of a counterexample after a change, or None if the promise seems to hold."""
+    def _counterexample(self, change: DurationChange, earlier: list[Span]) -> list[Span] | None:
+        """Return the spans of a counterexample after a change, or None if the promise seems to hold.
+
+        A violation beyond the bound has no run, so the ``earlier`` spans stand for it.
+        """
         if self._work_left <= 0 or is_interrupted():
             raise _UndecidedError
         try:
             check = evolve(self._check, timing=changed(self._bounds.timing, change))
             allowance = Allowance(min(self._work_left, CHECK_WORK), is_one_of_many=True)
             decision = decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.NONE)
-        except EverywayError:  # the model need not work with other durations
+        except (ModelError, UsageError):  # the model need not work with other durations
             raise _UndecidedError from None
         [verdict] = decision.verdicts
         steps = len(verdict.path or ())
         self._work_left -= MIN_CHECK_WORK + STEP_WORK * steps + prices.ZONE_TRANSITION * decision.operations
+        if verdict.undecided_by is UndecidedBy.RUN_BEYOND_BOUND:
+            return earlier
         if verdict.outcome is Outcome.UNKNOWN or verdict.is_partial:
             raise _UndecidedError
         return _spans_of(check, verdict) if verdict.outcome is Outcome.VIOLATED else None
 
     def confirmed(self, candidate: _Candidate, change: DurationChange) -> Remedy | None:
-        """Return a remedy, if a check with all safeguards passes. It names the other promises that it breaks."""
-        [own], timing = self._check.properties, changed(self._bounds.timing, change)
-        allowance = Allowance(CHECK_WORK, is_one_of_many=True)
-        with suppress(EverywayError):
-            _, decision, conclusion = search_and_conclude(
-                evolve(self._check, timing=timing), PORTFOLIO, allowance
-            )
-            [verdict], codes = conclusion.verdicts, {finding.code for finding in conclusion.findings}
-            is_doubted = verdict.is_partial or decision.audit.difference or BOUND_TOO_NARROW in codes
-            if verdict.outcome is not Outcome.HOLDS or is_doubted or is_interrupted():
+        """Return a remedy, if a check with all safeguards passes. It names the other promises that it breaks.
+
+        A change that makes a timeout fire without faults, where it never did, is no remedy.
+        """
+        check = evolve(self._check, timing=changed(self._bounds.timing, change))
+        if check.system.copy_bound > 1:  # the change may only raise the number of copies that the bug needs
+            check = evolve(check, system=check.system.replace(copies=None))
+        try:
+            _, decision, conclusion = search_and_conclude(check, PORTFOLIO, self._allowance)
+            if decision.audit.difference:
+                raise EverywayError(engine_fault(decision.audit.difference).text)
+            if conclusion.verdicts[0].outcome is not Outcome.HOLDS:
                 return None
-            others = [prop for prop in promised(self._check.system) if prop.name != own.name]
-            for times, is_wanted in ((timing, True), (self._bounds.timing, False)):
-                if (
-                    others
-                ):  # of those that fail after the change, keep those that are not known to fail before it
-                    check = Check.of(
-                        self._check.system, others, timing=times, deadlock=False, stop_when_decided=True
-                    )
-                    verdicts = decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.NONE).verdicts
-                    failed = {one.property.name for one in verdicts if one.outcome is Outcome.VIOLATED}
-                    others = [prop for prop in others if (prop.name in failed) == is_wanted]
-            text, breaks = candidate.describe(change), tuple(map(claim_of, others))
-            text += (
-                f" while {self._check.bound}"
-                if self._check.bound and decision.search.statistics.pruned
-                else ""
-            )
-            text += f", but that breaks {enumerated(list(map(repr, breaks)))}" if breaks else ""
-            return Remedy(f"{text}.", candidate.kind, change, breaks)
-        return None
+            change = self._shortened(change)
+            breaks, has_new_timeout = self._side_effects(change)
+        except (ModelError, UsageError):
+            return None
+        if has_new_timeout or is_interrupted():
+            return None
+        text = candidate.describe(change)
+        if check.bound and decision.search.statistics.pruned:
+            text += f" while {check.bound}"
+        if breaks:
+            text += f", but that breaks {enumerated(list(map(repr, breaks)))}"
+        return Remedy(f"{text}.", candidate.kind, change, breaks, change.applied(candidate.now))
+
+    def _shortened(self, change: DurationChange) -> DurationChange:
+        """Return a change with the longest range that has no side effect besides those of its first value."""
+        reaches = (time / change.seconds for time in _ROUND_TIMES)
+        shorter = sorted(
+            (one for one in reaches if min(1, change.reach) < one < max(1, change.reach)),
+            reverse=not change.is_longer,
+        )
+        changes = [evolve(change, reach=reach) for reach in (Fraction(1), *shorter, change.reach)]
+        if self._side_effects(change) == _SideEffects():
+            return change
+        least = self._side_effects(changes[0])
+        if least == self._side_effects(change):
+            return change
+        return changes[bisect_left(changes, True, 1, key=lambda one: self._side_effects(one) != least) - 1]
+
+    def _side_effects(self, change: DurationChange) -> _SideEffects:
+        """Return what fails after a change, and is not known to fail before it."""
+        before, after = self._bounds.timing, changed(self._bounds.timing, change)
+
+        def new_failures(*, of_timeouts: bool) -> tuple[str, ...]:
+            failures = self._failures(after, of_timeouts)
+            return tuple(name for name in failures if name not in self._failures(before, of_timeouts))
+
+        return _SideEffects(new_failures(of_timeouts=False), bool(new_failures(of_timeouts=True)))
+
+    def _find_failures(self, timing: Timing, of_timeouts: bool) -> list[str]:
+        """Return the other promises that fail under some time bounds, or else the timeouts that fire without faults."""
+        system, [own] = self._check.system, self._check.properties
+        promises = [prop for prop in promised(system) if prop.name != own.name]
+        if of_timeouts:
+            system = system.replace(faults=Faults(), time_bounds=None)
+            promises = [
+                _never_fires(node, name) for node, names in self._bounds.handlers.items() for name in names
+            ]
+        if not promises:
+            return []
+        check = Check.of(system, promises, timing=timing, deadlock=False, stop_when_decided=True)
+        return [
+            claim_of(one.property)
+            for one in decide(check, PORTFOLIO, self._allowance, audit_extent=AuditExtent.NONE).verdicts
+            if one.outcome is Outcome.VIOLATED or one.undecided_by is UndecidedBy.RUN_BEYOND_BOUND
+        ]
+
+
+def _never_fires(node: str, handler: str) -> Property:
+    def is_other_step(_: World, action: Action, __: World) -> bool:
+        return (action.kind, action.node, action.handler) != (Kind.TIMEOUT, node, handler)
+
+    return every_step(is_other_step, name=f"{handler} of {node} never fires")
 
 
 def _scaled(changes: Sequence[DurationChange], position: int) -> int:
@@ -257,4 +325,5 @@ def _scaled(changes: Sequence[DurationChange], position: int) -> int:
 
 def _spans_of(check: Check, verdict: Verdict) -> list[Span]:
     clocks = Clocks(check.system, check.time_bounds.timing)
-    return find_spans(clocks, [(visit.action, cast(World, visit.state)) for visit in verdict.path or ()])
+    run = [(visit.action, cast(World, visit.state)) for visit in verdict.path or ()]
+    return list(with_send_times(find_spans(clocks, run), run, verdict.times or ()))

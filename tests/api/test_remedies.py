@@ -1,9 +1,13 @@
 """After a timed violation, further checks look for one duration whose change makes the promise hold."""
 
+import runpy
+from fractions import Fraction
+from pathlib import Path
 from unittest import mock
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
+from testkit import random_bounded_designs as bounded
 from testkit.racing_designs import (
     HEARTBEAT,
     JOB,
@@ -22,11 +26,14 @@ from testkit.racing_designs import (
 )
 
 from everyway import (
+    EverywayError,
     ModelError,
     Node,
     Outcome,
     Process,
+    Protocol,
     Timing,
+    always_eventually,
     check,
     durable,
     eventually,
@@ -262,3 +269,88 @@ def test_a_fault_that_never_ends_gets_no_length():
 def test_a_trap_at_the_start_has_no_advice():
     never_leads = recoverable(lambda world: world["B"].leads)
     assert remedied(HEARTBEAT, never_leads).advice == ()
+
+
+def has_crashed(world):
+    return not world.is_up("A")
+
+
+def backup_leads(world):
+    return world["B"].leads
+
+
+@frozen
+class Failover(Protocol):
+    deadline: str
+
+    def nodes(self):
+        return {"A": Primary(), "B": Backup()}
+
+    def promises(self):
+        return [two_lead, leads_to(has_crashed, backup_leads, within=self.deadline, name="soon")]
+
+
+@pytest.mark.parametrize(
+    ("deadline", "text"),
+    [
+        ("60s", "Holds with take_over from 5.1 to 10.2 s (now 5 s)."),
+        ("8s", "Holds with take_over from 5.1 to 7.9 s (now 5 s)."),
+        ("5.15s", "Holds with take_over of 5.1 s (now 5 s)."),
+    ],
+)
+def test_a_range_ends_before_it_breaks_another_promise(deadline, text):
+    assert remedied(Failover(deadline), two_lead, losses=4, crashes="1:A").advice[0] == text
+
+
+def test_a_promise_that_the_nearest_value_breaks_is_named():
+    found = remedied(Failover("5.05s"), two_lead, losses=4, crashes="1:A").remedies
+    assert "Holds with take_over from 5.1 to 10.2 s (now 5 s), but that breaks 'soon'." in [
+        one.text for one in found
+    ]
+
+
+def test_no_remedy_lets_the_backup_depose_a_healthy_primary():
+    in_time = leads_to(has_crashed, backup_leads, within="900ms", name="soon")
+    assert [remedy.kind for remedy in remedied(HEARTBEAT, in_time, crashes="1:A").remedies] == ["deadline"]
+
+
+def test_a_length_keeps_and_states_its_declared_minimum():
+    [remedy] = remedied(
+        PAYMENT, charged_once, crashes=1, timing=Timing(lasting={"crashes": "2..30h"})
+    ).remedies
+    assert remedy.text == "Holds if crashes last 2 to 23 h."
+    assert (remedy.as_json()["at_least"], remedy.as_json()["at_most"]) == (2 * 3600, 23 * 3600)
+
+
+def test_a_message_gets_no_new_delay_after_a_heal():
+    design = runpy.run_path(str(Path(__file__).parents[1] / "designs/pairs/timed_lease.py"))
+    model = design["Right"]()
+    report = check(
+        model, design["promises"], partitions=1, losses=0, timing=evolve(model.timing, delay="1..4ms")
+    )
+    [verdict] = [one for one in report.verdicts if one.outcome is Outcome.VIOLATED]
+    [length] = [one for one in report.trace_with_remedies(verdict).remedies if one.kind == "length"]
+    assert length.change.seconds == Fraction("0.0059")
+
+
+@pytest.mark.parametrize("search", ["decide", "search_and_conclude"])
+def test_an_internal_error_is_not_taken_for_a_lack_of_remedies(search):
+    with (
+        mock.patch.object(remedies, search, side_effect=EverywayError("a bug")),
+        pytest.raises(EverywayError),
+    ):
+        remedied(LEASE, stale_lease, partitions=1)
+    with mock.patch.object(remedies, search, side_effect=ModelError("other durations")):
+        assert remedied(LEASE, stale_lease, partitions=1).remedies == ()
+
+
+@pytest.mark.parametrize("limit", [1, 3, 8])
+def test_a_worst_case_is_drawn_wherever_it_was_found(limit):
+    model = model_of(main=bounded.Dialer(8), peer=bounded.Server())
+    in_time = always_eventually(bounded.connected, within="120s")
+    report = check(
+        model, in_time, crashes=1, timing=Timing(lasting={"crashes": "8s"}), bound={"main.n": limit}
+    )
+    trace = run_to_show(with_worst_run(report))
+    assert (report.verdicts[0].worst_case.seconds, trace.times[-1]) == (15, 15)
+    assert bounded.connected(trace.states[-1])
