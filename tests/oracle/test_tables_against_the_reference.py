@@ -22,6 +22,7 @@ from everyway.explorer.engines.tables.checkpoints import checkpoint
 from everyway.explorer.engines.tables.checkpoints.checkpoint import Checkpoints
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants import PropertyKind
+from everyway.language.semantics.runs import needs_lookahead
 
 WAYS = {
     "many at a time": {},
@@ -54,7 +55,7 @@ def assert_same(reference: Exploration, tables: TableSearch) -> None:
     assert tables.limit_description == reference.limit_description
     assert_same_paths(reference, tables)
     for expected, verdict in zip(reference.verdicts(), tables.verdicts(), strict=True):
-        assert_same_verdict(expected, verdict, reference.states)
+        assert_same_verdict(expected, verdict, reference)
         assert verdict.is_shortest == expected.is_shortest
 
 
@@ -63,14 +64,39 @@ def assert_same_paths(reference: Exploration, tables: TableSearch) -> None:
     last = len(reference.states) - 1
     for number in sorted({0, 1, last // 3, last // 2, last - 1, last}):
         if 0 <= number <= last:
-            assert tables.path_to(number) == reference.path_to(number)
+            expected, path = reference.path_to(number), tables.path_to(number)
+            assert path[-1].state == expected[-1].state
+            assert_same_path(reference.system, expected, path)
 
 
-def assert_same_verdict(expected, verdict, states) -> None:
-    name = expected.property.name
+def assert_same_path(system, expected, path) -> None:
+    """Assert that two paths are equal, except where the reference takes a timeout that only a look-ahead finds.
+
+    The tables try such steps last, because the look-ahead can take minutes. So they may name another step to the same
+    state, or end with another step that violates the property.
+    """
+    assert (len(path), path[0]) == (len(expected), expected[0])
+    for before, wanted, visit in zip(expected, expected[1:], path[1:], strict=False):
+        if visit != wanted:
+            assert needs_lookahead(system, [(None, before.state), (wanted.action, wanted.state)])
+            assert (visit.action, visit.state) in system.steps(before.state)
+    assert [visit.state for visit in path[:-1]] == [visit.state for visit in expected[:-1]]
+
+
+def assert_same_verdict(expected, verdict, reference) -> None:
+    name, states = expected.property.name, reference.states
     assert verdict.property.name == name
     assert (name, verdict.outcome, verdict.why) == (name, expected.outcome, expected.why)
-    assert (name, verdict.path, verdict.broken) == (name, expected.path, expected.broken)
+    assert (name, verdict.length) == (name, expected.length)
+    if expected.path is not None:
+        assert_same_path(reference.system, expected.path, verdict.path)
+    if expected.length and expected.property.kind is PropertyKind.EVERY_STEP:
+        before, last = verdict.path[-2:]
+        assert verdict.broken is not None
+        assert verdict.broken == expected.property.judge(before.state, last.action, last.state)
+    else:
+        assert (name, verdict.broken) == (name, expected.broken)
+        assert expected.path is None or verdict.path[-1].state == expected.path[-1].state
     # After an early stop, the table engine may not know whether a late timeout gives a shorter path.
     assert verdict.is_shortest <= expected.is_shortest
     assert len(verdict.trapped) == len(expected.trapped)
@@ -186,7 +212,7 @@ def test_a_limit_on_states_stops_at_the_same_state(way, case, question, max_stat
     assert_same_paths(reference, tables)
     for expected, verdict in zip(reference.verdicts(), tables.verdicts(), strict=True):
         if expected.property.kind in SEEN_BEFORE_THE_STOP or expected.path is not None:
-            assert_same_verdict(expected, verdict, reference.states)
+            assert_same_verdict(expected, verdict, reference)
         else:
             assert verdict.outcome in (Outcome.UNKNOWN, Outcome.VIOLATED)
 
@@ -237,4 +263,4 @@ def test_stopping_early_gives_correct_verdicts(case, question):
     assert tables.stopped_by == reference.stopped_by
     for expected, verdict in zip(reference.verdicts(), tables.verdicts(), strict=True):
         if expected.path is not None or tables.stopped_by == "decided":
-            assert_same_verdict(expected, verdict, reference.states)
+            assert_same_verdict(expected, verdict, reference)

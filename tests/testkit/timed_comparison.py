@@ -156,14 +156,17 @@ def is_right_worst_case(verdict: Verdict, wait: int, deadline: int) -> bool:
 
 def reason_to_leave_undecided(oracle: IntegerTime, promise: PromiseSpec, verdict: Verdict) -> str:
     """Return why the checker need not decide a promise; empty if it must."""
-    if oracle.withholds_copies and verdict.unconfirmed is not None:
+    if oracle.withholds_copies and verdict.unconfirmed is not None and "is withheld" in verdict.why:
         return "(a copy was withheld)"
     has_run = oracle.holds(promise) == (promise.kind == "possible")
-    if oracle.deliveries_can_stop_time and not has_run:
-        return "(deliveries can stop time)"
-    if features_of(oracle.case) & {"lasting", "within"} and oracle.deliveries_can_cycle and not has_run:
-        return "(deliveries can stop time)"
-    return "(zones may mix traps with other states)" if promise.kind == "recoverable" else ""
+    has_other_clocks = bool(features_of(oracle.case) & {"lasting", "within"})
+    may_stop_time = oracle.deliveries_can_stop_time or (has_other_clocks and oracle.deliveries_can_cycle)
+    # A trap may be left by the timeout that never fires, so even its run decides nothing.
+    if "can repeat forever in no time" in verdict.why and may_stop_time:
+        return "(deliveries can stop time)" if not has_run or promise.kind == "recoverable" else ""
+    if promise.kind == "recoverable" and verdict.why.endswith("which the zones do not separate"):
+        return "(zones may mix traps with other states)"
+    return ""
 
 
 def main() -> int:
