@@ -126,12 +126,10 @@ class CheckAnswer(Answer[CheckRecord]):
         """Return this answer; for a pass with a deadline, one whose only witness is the run that takes longest."""
         record = self.result
         for verdict in record.verdicts if record.outcome is Outcome.HOLDS else ():
-            if verdict.worst_case is not None and verdict.worst_case.is_exact:
-                from everyway.explorer.engines.timed.deadlines import longest_run
-
-                if (run := longest_run(record.check, verdict.property)) is not None:
-                    others = [one for one in record.verdicts if not one.has_run]
-                    return CheckAnswer(evolve(record, verdicts=(run, *others)))
+            worst = verdict.worst_case
+            if worst and worst.is_exact and worst.find_run and (run := worst.find_run()) is not None:
+                others = [one for one in record.verdicts if not one.has_run]
+                return CheckAnswer(evolve(record, verdicts=(run, *others)))
         return self
 
     def pictured_run(self, *, with_way_out: bool = False) -> Trace | None:

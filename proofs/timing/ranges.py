@@ -1,4 +1,4 @@
-"""Ordinary timed checks that cover a whole range of an unknown time. They are compiled, and confirm their bound."""
+"""Ordinary timed checks that cover a whole range of an unknown time. They also try wider bounds and more copies."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ from attrs import define, evolve, field
 
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.check import Check
+from everyway.explorer.conclusion.more_copies import Searches
 from everyway.explorer.engine import Allowance
-from everyway.explorer.engines.timed.series import decide_timed
+from everyway.explorer.portfolio import PORTFOLIO
 from everyway.invariants.machinery.property import Property
 from everyway.language.finding import Finding
 from everyway.language.semantics.time_mode import TimeMode
@@ -34,25 +35,28 @@ class RangeChecks:
     parameters: Parameters
     limits: Limits
     findings: set[Finding] = field(factory=set)
-    """The assumptions and notices of the passes."""
+    """The assumptions of the passes."""
     zones: int = 0
+    copies: int = 1
+    """The largest bound on the copies of a message that a check has needed for a violation."""
 
-    def holds_under(self, timing: Timing) -> bool:
-        """Return whether a check passes. Each fault whose length is unknown ends, even if the timing gives it none."""
+    def doubt_under(self, timing: Timing) -> str:
+        """Return why a check does not pass; empty if it does. Each fault whose length is unknown ends in any case."""
         with_repairs = with_timing(
             self.system, self.parameters.timing([Fraction(1)] * len(self.parameters.names))
         )
         check = Check(with_repairs, (self.prop,), timing=timing, limits=self.limits, stop_when_decided=True)
-        search = decide_timed(check, Allowance(MAX_WORK), simulates=False)
-        self.zones += search.statistics.states
-        if (
-            search.statistics.waiting_timers
-            or search.difference
-            or search.verdicts()[0].outcome is not Outcome.HOLDS
-        ):
-            return False
-        self.findings |= search.system.applied_rules
-        return True
+        searches = Searches(check, PORTFOLIO, Allowance(MAX_WORK), may_repeat=True)
+        searches.try_more_copies(None)
+        decision = searches.decision
+        self.zones += decision.search.statistics.states
+        verdict = searches.doubts.get(self.prop.name, decision.verdicts[0])
+        if verdict.outcome is Outcome.VIOLATED:
+            self.copies = max(self.copies, searches.check.system.copy_bound)
+        if verdict.outcome is not Outcome.HOLDS:
+            return verdict.why or "a single check finds a violation"
+        self.findings |= decision.applied_rules
+        return ""
 
     def timing_of(self, piece: Piece) -> Timing:
         """Return the timing in which the only unknown may be anywhere in an interval."""

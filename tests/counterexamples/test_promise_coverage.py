@@ -117,7 +117,9 @@ def test_a_promise_on_shared_variables_is_covered():
             now.state = "done"
 
     report = check(SharedJob(), always(lambda now: statement(now, "Done")))
-    assert [one.line for one in answer_of(report).unreached.conditions] == [statement.__code__.co_firstlineno + 2]
+    assert [one.line for one in answer_of(report).unreached.conditions] == [
+        statement.__code__.co_firstlineno + 2
+    ]
 
 
 @pytest.mark.parametrize(("max_states", "searched_states"), [(5, 5), (100, 17)])

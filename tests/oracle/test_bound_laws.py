@@ -1,4 +1,4 @@
-"""The law of bounds under durations: a pass within a small bound, without a notice, is no violation in a wide one."""
+"""The law of bounds under durations: a pass within a small bound is no violation in a wide one."""
 
 import pytest
 from testkit.random_bounded_designs import random_bounded_case
@@ -12,10 +12,9 @@ BROKEN_ONLY_BEYOND = [5, 41, 48, 79, 110, 136, 171, 181, 191, 196, 211, 251, 291
 SEEDS_PER_TEST, SLOW_SEEDS, ALL_SEEDS = 20, 120, 680
 
 
-def passes_silently(case):
+def passes(case):
     report = case.check_within(case.limit, is_own=case.has_own_boundary)
-    has_notice = any("bound" in notice.code for notice in report.notices)
-    return report.verdicts[0].outcome is Outcome.HOLDS and not has_notice
+    return report.verdicts[0].outcome is Outcome.HOLDS
 
 
 @pytest.mark.parametrize("seed", BROKEN_ONLY_BEYOND)
@@ -31,9 +30,9 @@ def test_a_design_that_breaks_only_beyond_its_bound_is_undecided(seed):
         for first in range(0, ALL_SEEDS, SEEDS_PER_TEST)
     ],
 )
-def test_a_silent_pass_is_no_violation_within_a_wide_bound(first):
+def test_a_pass_is_no_violation_within_a_wide_bound(first):
     cases = {seed: random_bounded_case(seed) for seed in range(first, first + SEEDS_PER_TEST)}
-    passing = {seed: case for seed, case in cases.items() if passes_silently(case)}
+    passing = {seed: case for seed, case in cases.items() if passes(case)}
     assert len(passing) >= 3, "the rule withholds nearly every pass"
     assert [
         seed for seed, case in passing.items() if case.check_within(WIDE).outcome is Outcome.VIOLATED

@@ -11,6 +11,7 @@ is sent. That system may be infinite, and the tests answer "no" when in doubt.
 """
 
 from .confirmation import (
+    MAX_BURST_COPIES,
     MAX_COPIES,
     UnconfirmedError,
     as_unconfirmed,
@@ -21,6 +22,7 @@ from .confirmation import (
 )
 
 __all__ = [
+    "MAX_BURST_COPIES",
     "MAX_COPIES",
     "UnconfirmedError",
     "as_unconfirmed",

@@ -30,10 +30,10 @@ from everyway import (
     timeout,
     volatile,
 )
+from everyway.answer import repairs
 from everyway.answer.dead_nodes import advise_on_repairs
 from everyway.answer.frontier_commands import further_commands
 from everyway.answer.repair_advice import describe_results_with_repairs
-from everyway.answer import repairs
 from everyway.automatic.frontier.checks import tasks
 from everyway.automatic.frontier.frontier import Ending
 from everyway.cli.frontier_summary import summarize_standings

@@ -115,7 +115,6 @@ TESTED_ELSEWHERE = {
     "engine-fault": "it needs a faulty engine: safeguards/test_audit.py",
     "fault-never-spent": "it is about the options: api/test_findings.py",
     "faults-beyond-bound": "it is about the options: conclusion/test_fitted_faults.py",
-    "bound-too-narrow": "it needs durations and a bound: engines/timed/test_room.py",
     "satisfied-by-fault": "it needs liveness under faults: automatic/frontier/test_repairs.py",
     "crashes-not-tried": "only the automatic search adds crashes by itself",
     "bound-lowered": "only the automatic search chooses a bound",

@@ -15,13 +15,12 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import Decision
 from everyway.explorer.engine import Explored
 from everyway.explorer.growth.parts import GrowingPart, Growth
-from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED, constraint_assumptions, notices
+from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED, constraint_assumptions
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.verdict import Outcome, Path, UndecidedBy, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.faults import FAULTS
-from everyway.language.finding import BOUND_TOO_NARROW, COPY_WITHHELD, Finding
 from everyway.language.semantics.time_mode import TimeMode
 
 from .coverage import Coverage, measure_coverage
@@ -44,7 +43,10 @@ def _portable(verdict: Verdict) -> Verdict:
         unconfirmed = evolve(unconfirmed, verdict=_portable(unconfirmed.verdict))
     path = None if verdict.outcome is Outcome.HOLDS else verdict.path
     prop = named(verdict.property.name)
-    return evolve(verdict, property=prop, path=path, trapped=frozenset(), unconfirmed=unconfirmed)
+    worst = verdict.worst_case and evolve(verdict.worst_case, find_run=None)
+    return evolve(
+        verdict, property=prop, path=path, trapped=frozenset(), unconfirmed=unconfirmed, worst_case=worst
+    )
 
 
 def _is_informative(verdict: Verdict) -> bool:
@@ -147,15 +149,7 @@ class CheckResult:
     @property
     def has_withheld_copy(self) -> bool:
         """Whether the search has reached that bound."""
-        return self.coverage is not None and any(
-            rule.code == COPY_WITHHELD.code for rule in self.coverage.findings
-        )
-
-    @property
-    def lacks_room(self) -> dict[str, Finding]:
-        """The notice on each timed pass that a wider bound has not confirmed, by the name of its promise."""
-        findings = self.coverage.code_findings if self.coverage else ()
-        return {finding.subject: finding for finding in findings if finding.code == BOUND_TOO_NARROW}
+        return self.coverage is not None and self.coverage.has_withheld_copy
 
     @property
     def is_pruned(self) -> bool:
@@ -200,7 +194,6 @@ class CheckResult:
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         findings = audited.findings if audited.is_finished else ()
         findings += constraint_assumptions(check.system, decision.verdicts)
-        findings += notices(sorted(decision.applied_rules, key=str))
         result = cls(
             states=search.statistics.states,
             is_complete=search.is_complete,

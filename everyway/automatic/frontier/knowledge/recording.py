@@ -74,7 +74,6 @@ def _add_verdict(
             is_news = may_need_less(evidence, name, config)
             evidence.violations[name].clear()
         evidence.held[name].add(config)
-        evidence.lacks_room[name, config] = result.lacks_room.get(name)
         if verdict.worst_case is not None:
             known = evidence.worst_cases.get((name, config), verdict.worst_case)
             # Another bound may have more runs.

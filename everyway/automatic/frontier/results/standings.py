@@ -48,6 +48,8 @@ from everyway.support.naming import enumerated
 
 from .undecided import weakest_at_boundary
 
+_WITHHOLDING = (UndecidedBy.FINDING, UndecidedBy.RUN_BEYOND_BOUND)
+
 
 def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tuple[Break, ...]) -> Standing:
     """Return the result for a promise, before ``conclude_standings``."""
@@ -190,10 +192,14 @@ def _despite_restarts(evidence: Evidence, name: str) -> tuple[int, bool] | None:
 
 
 def conclude_standings(
-    evidence: Evidence, standings: Sequence[Standing], findings: Iterable[Finding], probe: Check | None
+    evidence: Evidence,
+    standings: Sequence[Standing],
+    findings: Iterable[Finding],
+    probe: Check | None,
+    withheld: Iterable[Verdict],
 ) -> tuple[tuple[Standing, ...], tuple[Finding, ...]]:
-    """Apply ``conclude`` to the merged results of all checks."""
-    verdicts, doubts = [], {}
+    """Apply ``conclude`` to the merged results of all checks. The ``withheld`` verdicts replace their passes."""
+    verdicts, doubts = [], {verdict.property.name: verdict for verdict in withheld}
     for standing in standings:
         prop = standing.property
         for bug in (found for found in reversed(standing.breaks) if found.is_mistake):
@@ -214,7 +220,7 @@ def conclude_standings(
         run = _unconfirmed(evidence, verdict) if verdict.unconfirmed else _starved_timer(evidence, standing)
         waits = max(standing.waits, verdict.waits, Waits.ENDED if run is None else run.verdict.waits)
         updated = evolve(standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=run, waits=waits)
-        is_withheld = verdict.undecided_by is UndecidedBy.FINDING
+        is_withheld = verdict.undecided_by in _WITHHOLDING
         if is_withheld and reason_for_missing_runs(conclusion.findings):  # then no cell of its row is a pass
             runs = tuple(found for found in standing.breaks if found.verdict.path is not None)
             updated = Standing(standing.property, verdict.outcome, runs, (), (0, ()), why=verdict.why)
@@ -277,7 +283,7 @@ def _undecided_run(evidence: Evidence, config: Configuration | None, undecided: 
 def _standing_in(second: Climb, prop: Property, impossible: Mapping[str, str]) -> Standing:
     """Return the result for a promise in a second search."""
     found = standing_of(second.evidence, Extent(second.evidence, impossible), prop, breaks_of(second, prop))
-    [concluded], _ = conclude_standings(second.evidence, [found], (), None)
+    [concluded], _ = conclude_standings(second.evidence, [found], (), None, ())
     return concluded
 
 

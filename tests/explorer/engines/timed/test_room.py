@@ -1,13 +1,14 @@
-"""A pass within a bound must have seen enough. Otherwise wider searches confirm it, withhold it, or add a notice."""
+"""A pass within a bound must have seen enough. Wider searches confirm it, or else it is withheld."""
 
 import math
 
 import pytest
 from attrs import frozen
 from testkit import random_bounded_designs as designs
+from testkit.overflowing_designs import Backlog
 from testkit.random_bounded_designs import BoundedCase, Ping
 
-from everyway import Node, Outcome, Timing, always_eventually, durable, on, timeout
+from everyway import Node, Outcome, Timing, always_eventually, check, durable, on, timeout
 from everyway.explorer.engines.timed import runner, wider_bounds
 
 
@@ -102,11 +103,20 @@ def test_a_pass_that_a_wider_search_breaks_names_that_bound():
     assert verdict.why.startswith("a run beyond the bound seems to break it; widen that to main.n ≤ ")
 
 
-def test_a_pass_that_is_neither_broken_nor_confirmed_stays_with_a_notice(monkeypatch):
+def test_a_pass_that_is_neither_broken_nor_confirmed_is_withheld(monkeypatch):
     monkeypatch.setattr(wider_bounds, "MAX_DOUBLINGS", 0)
-    report = beating(designs.Constant(60), losses=3)
-    assert (report.outcome, codes(report)) == (Outcome.HOLDS, ["bound-too-narrow"])
-    assert beating(designs.Constant(60), losses=3, strict=True).outcome is not Outcome.HOLDS
+    assert beating(designs.Constant(60), is_own=True, losses=2, limit=2).outcome is Outcome.UNKNOWN
+
+
+@pytest.mark.parametrize(
+    ("period", "outcome"), [("2s", Outcome.UNKNOWN), ("2.5s", Outcome.UNKNOWN), ("3.1s", Outcome.HOLDS)]
+)
+def test_a_boundary_is_doubled_twice_although_each_exit_has_a_twin(period, outcome):
+    class Bounded(Backlog):
+        def within_boundary(self, world):
+            return world["producer"].sent <= 4
+
+    assert check(Bounded(period)).outcome is outcome
 
 
 def test_a_bound_with_room_needs_no_further_search(monkeypatch):

@@ -1,0 +1,70 @@
+"""Under time bounds, a pass that has withheld a copy of a message is tried with more copies, by every route."""
+
+import math
+
+import pytest
+from testkit.overflowing_designs import Burst, overflows
+
+from everyway import Outcome, Timing, check, climb
+from everyway.automatic.frontier.planning.stages import durations
+from everyway.explorer.conclusion import more_copies
+from everyway.reports.frontier_wording import recheck_command
+from everyway.testing import CounterexampleFound, assert_survives
+
+
+def lasting(length, delay="0s"):
+    return Timing(delay, lasting={"partitions": length})
+
+
+def searched(model, length):
+    return climb(model, timing=lasting(length), within=math.inf, workers=1, quick=True)
+
+
+@pytest.mark.parametrize("delay", ["0s", "0..50ms"])
+@pytest.mark.parametrize(("capacity", "length", "copies"), [(2, "8s", 2), (4, "12s", 4), (10, "40s", 16)])
+def test_a_burst_is_found_and_replayed(capacity, length, copies, delay):
+    report = check(Burst(capacity), partitions=1, losses=0, timing=lasting(length, delay))
+    assert (report.outcome, report.system.copies) == (Outcome.VIOLATED, copies)
+    assert report.trace(report.verdicts[0]).states[-1]["worker"].backlog == capacity + 1
+
+
+def test_a_queue_with_room_for_the_burst_passes():
+    assert check(Burst(4), partitions=1, losses=0, timing=lasting("9s")).outcome is Outcome.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("copies", "outcome"), [(None, Outcome.UNKNOWN), (1, Outcome.HOLDS), (2, Outcome.HOLDS)]
+)
+def test_an_unfinished_search_with_two_copies_withholds_the_pass(monkeypatch, copies, outcome):
+    monkeypatch.setattr(more_copies, "TIMED_WORK", 0.001)
+    monkeypatch.setattr(more_copies, "TIMED_WORK_FACTOR", 0)
+    [verdict] = check(Burst(4), partitions=1, losses=0, copies=copies, timing=lasting("9s")).verdicts
+    assert (verdict.outcome, verdict.why) == (outcome, "" if copies else more_copies.TWO_COPIES_UNFINISHED)
+
+
+def test_the_search_with_two_copies_gets_more_work_after_a_larger_search(monkeypatch):
+    monkeypatch.setattr(more_copies, "TIMED_WORK", 0)
+    assert check(Burst(4), partitions=1, losses=0, timing=lasting("9s")).outcome is Outcome.HOLDS
+
+
+def test_assert_survives_finds_a_burst():
+    with pytest.raises(CounterexampleFound):
+        assert_survives(Burst(4), overflows, partitions=1, timing=lasting("12s"))
+
+
+@pytest.mark.slow
+def test_the_automatic_search_finds_a_burst_and_lets_a_fix_have_more_copies():
+    found = searched(Burst(10), "40s")
+    assert found.outcome is Outcome.VIOLATED
+    command = recheck_command(found, ["burst.py"], "", math.inf)
+    assert "--partitions 1" in command
+    assert "--copies" not in command
+
+
+@pytest.mark.slow
+def test_the_automatic_search_passes_only_after_a_search_with_two_copies(monkeypatch):
+    assert searched(Burst(4), "9s").outcome is Outcome.HOLDS
+    monkeypatch.setattr(durations, "needs_more_copies", lambda *_: False)
+    monkeypatch.setattr("everyway.automatic.frontier.planning.stages.samples.may_withhold", lambda *_: False)
+    found = searched(Burst(4), "9s")
+    assert (found.outcome, found["overflows"].why) == (Outcome.UNKNOWN, more_copies.TWO_COPIES_UNFINISHED)
