@@ -57,5 +57,7 @@ def _add_route(graph: graphviz.Digraph, title: str, check: Check) -> None:
     for number, stage in enumerate(route_for(check)):
         nodes.append(f"{title} {number}")
         label = f"{stage.role.name}:\n{stage.engine.name.removeprefix('the ')}"
+        if stage.may_be_overtaken:
+            label += ",\nunless overtaken"
         graph.node(nodes[-1], label, fillcolor=ENGINE_COLOUR, group=title)
     graph.edges(pairwise(["route", *nodes, "merge"]))

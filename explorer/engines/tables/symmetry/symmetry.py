@@ -16,6 +16,7 @@ from functools import cached_property, partial
 from typing import Any
 
 import numpy as np
+from attrs import evolve
 
 from everyway.explorer.engines.tables.parts import ProtocolParts
 from everyway.explorer.renaming import IDENTITY, digest, serialize
@@ -182,16 +183,23 @@ class Symmetry(Permutations):
         Returns a variable that must be looked up first because a permuted call reads it; otherwise None. Raises
         ``NotSymmetricError`` if the check fails.
         """
+        node = self.tables.names[i]
+
+        def describe(some: str) -> str:
+            return f"{node} acts differently when {some} swap names"
+
+        def without_crashes(outcomes: Sequence[HandlerOutcome], names: Mapping[str, str]) -> Hashable:
+            return self._summary([evolve(outcome, interrupted=()) for outcome in outcomes], names)
+
         try:
-            self._check_orbit(
-                kind,
-                arguments,
-                call,
-                self._summary,
-                lambda some: f"{self.tables.names[i]} acts differently when {some} swap names",
-            )
+            self._check_orbit(kind, arguments, call, self._summary, describe)
         except _MoreToReadError as error:
             return NeedsCell(error.place)
+        except NotSymmetricError:
+            self._check_orbit(
+                kind, arguments, call, without_crashes, describe
+            )  # raises if there is another cause
+            self.refute(f"{node} can crash between two sends, so their order matters; send to a set of nodes")
         return None
 
     def check_act(
