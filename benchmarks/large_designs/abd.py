@@ -1,4 +1,4 @@
-"""The ABD register: one writer, one reader, three replicas. The writer writes 1, 2, 3, ..., so a value is its own stamp."""
+"""The ABD register with a writer, a reader and three replicas. The values 1, 2, 3, ... are their own stamps."""
 
 from attrs import frozen
 

@@ -97,7 +97,7 @@ class Server(Node):
     @choice
     def client_request(self):
         if self.role == "leader" and self.term_at(len(self.log)) < self.term:
-            return evolve(self, log=self.log + ((self.term, self.id),)).replicate()
+            return evolve(self, log=(*self.log, (self.term, self.id))).replicate()
 
     @on(RequestVote)
     def vote(self, m, sender):
@@ -131,7 +131,7 @@ class Server(Node):
         log = node.log
         for index, entry in enumerate(m.entries, m.prev_index):
             if index >= len(log) or log[index][0] != entry[0]:
-                log = log[:index] + (entry,)
+                log = (*log[:index], entry)
         match = m.prev_index + len(m.entries)
         commit = max(node.commit, min(m.commit, match))
         return node.become(role="follower", log=log, commit=commit).send(
@@ -162,7 +162,7 @@ class Server(Node):
 def state_machine_safety(world):
     """No two servers commit different entries at one index."""
     logs = [s.log[: s.commit] for s in world.nodes(Server)]
-    return all(x == y for a in logs for b in logs for x, y in zip(a, b))
+    return all(x == y for a in logs for b in logs for x, y in zip(a, b, strict=False))
 
 
 @eventually

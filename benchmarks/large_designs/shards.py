@@ -107,7 +107,7 @@ class Group(Node):
             return None
         if m.seq <= self.last_seq:
             return self.send(sender, Ok(m.seq))
-        return self.become(data=self.data + (m.seq,), last_seq=m.seq).send(sender, Ok(m.seq))
+        return self.become(data=(*self.data, m.seq), last_seq=m.seq).send(sender, Ok(m.seq))
 
 
 @frozen

@@ -265,9 +265,10 @@ class _RemedySearch:
 
     def _shortened(self, change: DurationChange) -> DurationChange:
         """Return a change with the longest range that has no side effect besides those of its first value."""
+        low, high = sorted((Fraction(1), change.reach))
         reaches = (time / change.seconds for time in _ROUND_TIMES)
         shorter = sorted(
-            (one for one in reaches if min(1, change.reach) < one < max(1, change.reach)),
+            (one for one in reaches if low < one < high),
             reverse=not change.is_longer,
         )
         changes = [evolve(change, reach=reach) for reach in (Fraction(1), *shorter, change.reach)]

@@ -24,7 +24,7 @@ def call_predicate(predicate: Callable[..., Any], arguments: Sequence[Any]) -> A
             continue
         node = arguments[read.world].states[read.position]
         is_compared_whole = Read(read.world, "node", read.position, "other_workers") in recorder.reads
-        is_own = read.field in own_fields(type(node)) and not is_compared_whole
+        is_own = read.field in own_fields(node) and not is_compared_whole
         if is_own and (declares_several_workers(node) or node.other_workers):
             raise ModelError(_describe(type(node).__name__, read.field))
     return answer

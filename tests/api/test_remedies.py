@@ -45,6 +45,7 @@ from everyway import (
     timeout,
 )
 from everyway.answer import remedies
+from everyway.answer.answer import answer_of
 from everyway.models import raft
 from everyway.reports.check_json import as_json
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
@@ -351,6 +352,6 @@ def test_a_worst_case_is_drawn_wherever_it_was_found(limit):
     report = check(
         model, in_time, crashes=1, timing=Timing(lasting={"crashes": "8s"}), bound={"main.n": limit}
     )
-    trace = run_to_show(with_worst_run(report))
+    trace = answer_of(report).for_pictures().pictured_run()
     assert (report.verdicts[0].worst_case.seconds, trace.times[-1]) == (15, 15)
     assert bounded.connected(trace.states[-1])

@@ -30,7 +30,7 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.answer import repairs
+from everyway.answer import explanation, repairs
 from everyway.answer.dead_nodes import advise_on_repairs
 from everyway.answer.frontier_commands import further_commands
 from everyway.answer.repair_advice import describe_results_with_repairs

@@ -6,9 +6,9 @@ import pytest
 from testkit.overflowing_designs import Burst, overflows
 
 from everyway import Outcome, Timing, check, climb
+from everyway.api.recheck import recheck_command
 from everyway.automatic.frontier.planning.stages import durations
 from everyway.explorer.conclusion import more_copies
-from everyway.reports.frontier_wording import recheck_command
 from everyway.testing import CounterexampleFound, assert_survives
 
 

@@ -8,7 +8,7 @@ from attrs import frozen
 from testkit.overflowing_designs import Backlog, Job, Producer, Worker, overflows
 
 from everyway import Outcome, check, climb, on
-from everyway.reports.frontier_wording import recheck_command
+from everyway.api.recheck import recheck_command
 from everyway.testing import assert_holds, assert_survives
 
 BOUND = {"producer.sent": 4}
