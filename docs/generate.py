@@ -113,9 +113,10 @@ def _draw(picture: Path, command: str, *options: str) -> None:
 
     The command runs in a temporary folder that holds the Python code of the page that it names:
     ``backend.py`` has all code blocks of ``backend.md``, and ``tutorial_2.py`` the first two of ``tutorial.md``.
+    A file in ``examples/`` is read from the repository.
     """
     with tempfile.TemporaryDirectory() as folder:
-        if file := re.search(r"([A-Za-z]+)(?:_(\d+))?\.py", command):
+        if file := re.search(r"(?<= )([A-Za-z]+)(?:_(\d+))?\.py", command):
             name, count = file.groups()
             page = HERE.parent / "README.md" if name == "README" else next(HERE.rglob(f"{name}.md"))
             versions = stages(page.read_text(encoding="utf-8"))
@@ -124,7 +125,8 @@ def _draw(picture: Path, command: str, *options: str) -> None:
             Path(folder, saved).write_text(code, encoding="utf-8")
             command = command.replace(file[0], saved)
         drawn = Path(folder, picture.name)
-        words = [*command.split(), *options, str(drawn)]
+        words = [str(HERE.parent / word) if word.startswith("examples/") else word for word in command.split()]
+        words += [*options, str(drawn)]
         with chdir(folder):
             # An installed dot would lay out graphs differently from the pinned WebAssembly build.
             result = CliRunner().invoke(app, words, env={"PATH": folder}, catch_exceptions=False)
