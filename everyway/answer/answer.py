@@ -12,12 +12,13 @@ from typing import TYPE_CHECKING, Generic, TypeVar, overload
 
 from attrs import evolve
 
-from everyway.explorer import Outcome, Verdict
+from everyway.explorer import Finding, Outcome, Verdict
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.property import Property, PropertyKind
 
 from .advice import advise_on_check, advise_on_frontier
 from .case import Case, case_in, case_of, has_case, has_unconfirmed_run
+from .caveats import caveats_of_check, caveats_of_frontier, claim_of_verdict, claims_of_frontier, select
 from .empty_promises import describe_empty_promises
 from .missed_goals import advise_on_missed_goal
 from .record import CheckRecord
@@ -49,9 +50,13 @@ class Answer(ABC, Generic[Result]):
         """The run that every output shows; None if there is none."""
         return next(iter(self.cases), None)
 
-    def assumptions(self) -> list[str]:
-        """Return what the searches have taken for granted."""
-        return [finding.text for finding in self.result.findings if finding.is_assumption]
+    @abstractmethod
+    def caveats(self, *, is_verbose: bool = False) -> list[Finding]:
+        """Return the assumptions that could change a verdict; if verbose, all of them."""
+
+    def assumptions(self, *, is_verbose: bool = False) -> list[str]:
+        """Return the whole texts of the caveats."""
+        return [caveat.text for caveat in self.caveats(is_verbose=is_verbose)]
 
     @abstractmethod
     def advice(self, *, in_python: bool = False) -> list[str]:
@@ -79,6 +84,11 @@ class CheckAnswer(Answer[CheckRecord]):
             first[:0] = sorted(filter(has_unconfirmed_run, verdicts), key=lambda one: not one.has_stalled)
         ordered = {id(verdict): verdict for verdict in (*first, *filter(has_case, verdicts))}
         return [case_in(self.result, verdict) for verdict in ordered.values()]
+
+    def caveats(self, *, is_verbose: bool = False) -> list[Finding]:
+        """Return those of the settings, and then those that the search has found."""
+        claims = None if is_verbose else map(claim_of_verdict, self.result.verdicts)
+        return select(caveats_of_check(self.result), claims)
 
     def advice(self, *, in_python: bool = False) -> list[str]:
         """Return how to get further than the search did, and what a repair changes."""
@@ -153,6 +163,11 @@ class FrontierAnswer(Answer["Frontier"]):
     def cases(self) -> Sequence[Case]:
         """The bugs, or else the unconfirmed runs, or else the known limits."""
         return [case_of(found) for found in breaks_to_show(self.result)]
+
+    def caveats(self, *, is_verbose: bool = False) -> list[Finding]:
+        """Return those of the settings, and then those of all checks together."""
+        claims = None if is_verbose else claims_of_frontier(self.result)
+        return select(caveats_of_frontier(self.result), claims)
 
     def advice(self, *, in_python: bool = False) -> list[str]:
         """Return what a repair changes, and how to decide more. It always names options."""

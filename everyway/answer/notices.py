@@ -9,23 +9,20 @@ from typing import TYPE_CHECKING
 from attrs import evolve
 
 from everyway.explorer import Check, Finding
-from everyway.explorer.mistakes.vacuity import DEAD_ACTION, IDLE_HANDLER, IDLE_TIMEOUTS, UNSENT_MESSAGE
+from everyway.explorer.mistakes.vacuity import DEAD_ACTION, IDLE_HANDLER, IDLE_TIMEOUTS
+from everyway.language.finding_kinds import kind_of
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import role_of
 from everyway.language.transition_system import initial_nodes, short_lookahead
 from everyway.support.errors import ModelError
-from everyway.support.naming import enumerated
+
+from .caveats import describe_group
 
 if TYPE_CHECKING:
     from everyway.counterexamples.conditions.calls import HandlerCall
 
 MAX_RUNS = 12
 """The number of sample runs in which the handlers are watched. A check with such a notice may pass, so it is small."""
-_PLURAL_TEXTS = {
-    UNSENT_MESSAGE: "messages {names} were never sent",
-    IDLE_HANDLER: "{role}: handlers {names} never did anything",
-    DEAD_ACTION: "actions {names} never happened",
-}
 
 
 def describe_notices(
@@ -39,12 +36,12 @@ def describe_notices(
         refusals = [calls[handler] for handler in handlers if handler in calls]
         if new := [text for call in refusals for text in _quote_guard(check, call, shown)]:
             groups[position] = [evolve(notice, text=f"{notice.text}; for example, {'; '.join(new)}")]
-        elif shown and notice.subject and notice.code in _PLURAL_TEXTS:
+        elif shown and notice.subject and kind_of(notice.code).plural:
             # One slip in a guard leaves all later messages and handlers unused, so these share a line.
             groups.setdefault((notice.code, notice.role), []).append(notice)
         else:
             groups[position] = [notice]
-    return [_describe_group(group) for group in groups.values()]
+    return [describe_group(group) for group in groups.values()]
 
 
 def _quote_guard(check: Check, call: HandlerCall, shown: Collection[tuple[str, int]]) -> list[str]:
@@ -56,14 +53,6 @@ def _quote_guard(check: Check, call: HandlerCall, shown: Collection[tuple[str, i
         return []
     guard = [test.describe() for test in own_guard(check.system, call)]
     return [test.located for test in guard if (test.file, test.line) not in shown]
-
-
-def _describe_group(notices: Sequence[Finding]) -> str:
-    first = notices[0]
-    if len(notices) == 1:
-        return first.text
-    names = enumerated([notice.subject for notice in notices])
-    return _PLURAL_TEXTS[first.code].format(role=first.role, names=names)
 
 
 def _handlers_in(check: Check, notice: Finding) -> list[tuple[str, str]]:

@@ -76,7 +76,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "states": frontier.states,
         "seconds": round(frontier.seconds, 3),
         "notices": list(frontier.notices),
-        "assumptions": answer_of(frontier).assumptions(),
+        "assumptions": answer_of(frontier).assumptions(is_verbose=True),
         "advice": answer_of(frontier).advice(),
         "promise_scope": frontier.check.promise_scope,
         "overall_findings": [asdict(finding) for finding in frontier.findings],

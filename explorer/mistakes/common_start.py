@@ -5,15 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from everyway.explorer.engine import Explored
-from everyway.language.finding import Finding
+from everyway.language.finding import Finding, assumption
 from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.world import Timer
 
-COMMON_START = Finding(
-    "timers-start-together",
-    "all timers start at 0 s",
-    is_assumption=True,
-)
+COMMON_START = assumption("timers-start-together")
 
 
 def common_start(search: Explored) -> Iterator[Finding]:

@@ -24,12 +24,12 @@ from everyway import (
     restart,
     timeout,
 )
+from everyway.answer.caveats import wording
 from everyway.cli import automatic_search, frontier_grid, summary
 from everyway.cli.progress import print_note
 from everyway.counterexamples.replaying import replay
 from everyway.explorer import Finding
 from everyway.explorer.mistakes.awaited_choices import TIMEOUT_WAITED
-from everyway.reports.scope import other_assumptions
 
 
 class Ping(Message): ...
@@ -146,8 +146,8 @@ def test_an_assumption_can_be_stated_without_its_advice():
         summary="timeouts do not fire while the choice ping is possible",
     )
     other = Finding("library-impure", "it calls time(); only one result was explored", is_assumption=True)
-    assert other_assumptions([waited, other]) == [waited.text, other.text]
-    assert other_assumptions([waited, other], with_advice=False) == [
+    assert wording([waited, other], is_verbose=True) == [waited.text, other.text]
+    assert wording([waited, other]) == [
         "timeouts do not fire while the choice ping is possible",
         other.text,
     ]

@@ -5,7 +5,7 @@ from attrs import frozen
 from testkit.marks import slow_cases
 
 from everyway import Message, Node, Outcome, Protocol, always, check, durable, on, timeout
-from everyway.reports.scope import describe_scope
+from everyway.answer.answer import answer_of
 
 ROUTES = [
     {},
@@ -72,14 +72,13 @@ LATE = "timeouts fire only when nothing else can happen"
     ("names", "timeouts", "bound"),
     [
         ("AB", "late", [LATE]),
-        ("ABC", "late", ["at most 2 timeouts fire at once, and only when nothing else can happen"]),
+        ("ABC", "late", [LATE, "up to 2 timeouts fire together, although more were due"]),
         ("ABC", "staggered", [LATE, "staggered timeouts"]),
     ],
 )
 def test_the_scope_names_a_bound_that_matters(names, timeouts, bound):
     report = check(Standbys(names), at_most(2), timeouts=timeouts)
-    scope = describe_scope(report.check, report.assumptions, "no faults")
-    assert scope[1:] == bound
+    assert answer_of(report).assumptions() == bound
 
 
 def test_a_run_says_that_two_timeouts_fire_together():

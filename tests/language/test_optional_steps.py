@@ -17,7 +17,7 @@ from everyway import (
     on,
     timeout,
 )
-from everyway.reports.scope import describe_scope
+from everyway.answer.answer import answer_of
 
 ENGINES = ["auto", "reference", "diagrams"]
 
@@ -114,7 +114,7 @@ def test_the_bounds_of_a_safety_check_name_the_optional_steps():
 )
 def test_the_scope_names_only_the_kinds_of_steps_that_the_model_has(leader, kinds):
     report = check(Pair(leader), finishes, fairness="exempt=speak")
-    assert describe_scope(report.check, [])[-2:] == [
+    assert answer_of(report).assumptions(is_verbose=True)[1:3] == [
         f"{kinds} are not delayed forever (weak fairness)",
         "the step `speak` is optional",
     ]
