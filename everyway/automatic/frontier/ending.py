@@ -70,7 +70,7 @@ class ClimbLimits:
     def finish_soon(self, more_work: float = 0.0) -> None:
         """Reduce the budget, because a bug has been found. ``more_work`` is left besides the usual amount."""
         self.is_finishing = True
-        self.budget.total = min(self.budget.total, self.budget.used + WORK_AFTER_BUG + more_work)
+        self.budget.total = min(self.budget.total, self.budget.spent + WORK_AFTER_BUG + more_work)
 
     def record(self, result: CheckResult) -> None:
         """Note the limit that has ended a check, if one has."""

@@ -49,6 +49,8 @@ class Effort:
     """The number of calls of predicates; 0 if the check has used the cached results of earlier ones."""
     extra_work: float = 0.0
     """The work on large states, of probes for growth, and of further searches for the same verdicts."""
+    overhead: float = 0.0
+    """See ``WorkBudget.overhead``."""
     purity_cases: int = 0
     """The number of pairs of a state and a promise in the sample on which the user's predicates were tested."""
     observer_values: int = 0
@@ -82,6 +84,9 @@ class WorkBudget:
 
     total: float = math.inf
     used: float = 0.0
+    """The work of the searches, by which the plan judges the size of the model."""
+    overhead: float = 0.0
+    """The further work of audits, of probes that end no search, and of waits under time bounds."""
     cpu_seconds: float = 0.0
     """The measured CPU time of the checks. It is used only for the safety limit."""
     _moves: dict[Hashable, int] = field(factory=dict, init=False)
@@ -90,9 +95,14 @@ class WorkBudget:
     """The largest ``Effort.observer_values``, for each combination of parameters. So many count as cached."""
 
     @property
+    def spent(self) -> float:
+        """All the work that was done."""
+        return self.used + self.overhead
+
+    @property
     def left(self) -> float:
         """The work that may still be done."""
-        return self.total - self.used
+        return self.total - self.spent
 
     def known_moves(self, parameters: Hashable) -> int:
         """Return how many moves count as cached for some parameters."""
@@ -111,6 +121,7 @@ class WorkBudget:
         work += prices.OBSERVER_VALUE * self._new_observer_values(effort, parameters)
         self._moves[parameters] = max(effort.moves * (not effort.is_symmetric), self.known_moves(parameters))
         self.used += work
+        self.overhead += effort.overhead
         return work
 
     def _new_observer_values(self, effort: Effort, parameters: Hashable) -> int:

@@ -6,7 +6,7 @@ from everyway.automatic.frontier.space.configurations import (
     Configuration,
 )
 from everyway.automatic.frontier.space.inference import REPAIRABLE
-from everyway.explorer.verdict import Verdict, Waits
+from everyway.explorer.verdict import UndecidedBy, Verdict, Waits
 from everyway.invariants.machinery.property import PropertyKind
 
 from .evidence import Evidence
@@ -54,4 +54,13 @@ def unfollowed_promises(evidence: Evidence, config: Configuration) -> set[str]:
         for name, notes in evidence.boundary_notes.items()
         if config in notes and config not in evidence.held[name]
         if notes[config].waits is Waits.UNFOLLOWED and evidence.properties[name].kind in REPAIRABLE
+    }
+
+
+def with_too_many_waits(evidence: Evidence, config: Configuration) -> set[str]:
+    """Return the promises whose waits were too many for the work of a check, even if its partial pass was counted."""
+    return {
+        name
+        for name, notes in evidence.boundary_notes.items()
+        if config in notes and notes[config].undecided_by is UndecidedBy.TOO_MANY_WAITS
     }

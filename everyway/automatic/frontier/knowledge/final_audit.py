@@ -6,7 +6,9 @@ fault budgets, so it shares no cache with the checks. It does share their polls,
 
 from __future__ import annotations
 
+from everyway.automatic.frontier.checks.work import WorkBudget
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited
+from everyway.explorer.control import prices
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.engines.reference.sample import Sample
 from everyway.explorer.safeguards.audit import compare
@@ -27,10 +29,10 @@ OVERTIME_SECONDS = 0.15
 """The audit may exceed the time limit of the search by this much."""
 
 
-def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) -> None:
+def audit_final_claims(evidence: Evidence, budget: WorkBudget, deadline: float) -> None:
     """Record the violations that samples of the final claims contain. Raises ``ModelError`` if the model fails."""
     claims = {} if evidence.time_mode.is_timed else _final_claims(evidence)
-    total = MIN_TOTAL_WORK + WORK_PER_SEARCH_WORK * search_work
+    total = MIN_TOTAL_WORK + WORK_PER_SEARCH_WORK * budget.used
     # Those of the reduced search have no size, and come last: their own audits have used a system with the same faults.
     by_size = sorted(claims, key=lambda config: (-evidence.sizes.get(config, 0), config))
     largest = by_size[: int(total / MIN_CLAIM_WORK)]
@@ -42,6 +44,7 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
             )
             properties = [prop for prop in check.properties if prop.name in claims[config]]
             sample = Sample(check.system, properties).draw(total / len(largest))
+            budget.overhead += prices.AUDIT_STEP * sample.work
             audited = compare(sample, [Verdict(prop, Outcome.HOLDS) for prop in properties])
             add_difference(evidence, audited.difference)
             for violation in audited.verdicts:
