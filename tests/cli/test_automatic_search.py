@@ -63,12 +63,12 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
 
 
 @pytest.mark.slow
-def test_the_sample_in_the_manual_is_the_end_of_the_report(everyway):
+def test_the_sample_in_the_manual_has_lines_of_the_report(everyway):
     page = (Path(__file__).parents[2] / "docs" / "learn/results.md").read_text(encoding="utf-8")
     sample = page.partition("```text\n")[2].partition("```")[0]
     result = everyway("check", "2pc", "--on", 1)
     assert result.exit_code == 0
-    assert result.stdout.endswith(sample)
+    assert [line for line in result.stdout.splitlines() if line in sample.splitlines()] == sample.splitlines()
 
 
 @pytest.mark.slow

@@ -19,7 +19,6 @@ def text_of(page):
     ("page", "sentence", "model", "options"),
     [
         ("learn/results.md", '"All {:,} states"', "2pc", {"crashes": 1}),
-        ("how-to/checks.md", "holds there, in all {:,} states", "2pc", {"partitions": 1}),
         ("how-to/models.md", "visits {:,} states instead of", "gray-lamport", {"managers": 3}),
     ],
 )

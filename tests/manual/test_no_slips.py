@@ -14,7 +14,7 @@ from everyway.testing import load_module
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [
     "README.md",
-    *(f"docs/learn/{name}.md" for name in ("coming-from", "tutorial")),
+    "docs/learn/tutorial.md",
     *(f"docs/how-to/{name}.md" for name in ("backend", "calls", "counters", "models", "shared-variables")),
     "docs/applications/check-your-code.md",
 ]

@@ -19,18 +19,13 @@ PAGE = (DOCS / "how-to/theories.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)
 
 
-@pytest.mark.slow
-def test_the_example_of_a_test_passes():
-    names: dict[str, object] = {}
-    exec(EXAMPLES[0], names)
-    names["test_paxos_agrees_for_any_number_of_acceptors"]()
 
 
 @pytest.fixture
 def vote():
     module = types.ModuleType("vote")
     sys.modules["vote"] = module
-    exec(EXAMPLES[1].replace("class Voter", "__name__ = 'vote'\n\n\nclass Voter", 1), vars(module))
+    exec(EXAMPLES[0].replace("class Voter", "__name__ = 'vote'\n\n\nclass Voter", 1), vars(module))
     yield module
     del sys.modules["vote"]
 
