@@ -125,7 +125,9 @@ def _draw(picture: Path, command: str, *options: str) -> None:
             Path(folder, saved).write_text(code, encoding="utf-8")
             command = command.replace(file[0], saved)
         drawn = Path(folder, picture.name)
-        words = [str(HERE.parent / word) if word.startswith("examples/") else word for word in command.split()]
+        words = [
+            str(HERE.parent / word) if word.startswith("examples/") else word for word in command.split()
+        ]
         words += [*options, str(drawn)]
         with chdir(folder):
             # An installed dot would lay out graphs differently from the pinned WebAssembly build.

@@ -19,8 +19,6 @@ PAGE = (DOCS / "how-to/theories.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)
 
 
-
-
 @pytest.fixture
 def vote():
     module = types.ModuleType("vote")
