@@ -9,5 +9,6 @@
 | ``caveats.py``, ``notices.py`` | the assumptions and notices, and which of them could change the verdict |
 | ``advice.py``, ``repair_advice.py``, ``dead_nodes.py``, ``frontier_commands.py`` | what to try next |
 | ``arguments.py`` | a check as a command |
-| ``follow_up.py`` | runs the searches that follow a verdict, for the remaining modules |
+| ``role_states.py``, ``state_space.py``, ``run_bound.py`` | the searches behind pictures and written tests |
+| ``follow_up.py`` | runs the checks that follow a verdict, for the remaining modules |
 """

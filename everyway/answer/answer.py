@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Generic, TypeVar, overload
 from attrs import evolve
 
 from everyway.explorer import Finding, Outcome, Verdict
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.mistakes.vacuity import established
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.property import Property, PropertyKind
 
@@ -30,6 +32,9 @@ if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Frontier
     from everyway.counterexamples.explaining.explanation import Need
     from everyway.counterexamples.trace import Trace
+
+MIN_STATES_FOR_NOTICES = 1_000
+"""In a search that a limit stops earlier, it is no news that something has not happened yet."""
 
 Result = TypeVar("Result", CheckRecord, "Frontier")
 
@@ -89,6 +94,16 @@ class CheckAnswer(Answer[CheckRecord]):
         """Return those of the settings, and then those that the search has found."""
         claims = None if is_verbose else map(claim_of_verdict, self.result.verdicts)
         return select(caveats_of_check(self.result), claims)
+
+    def notices(self) -> Sequence[Finding]:
+        """Return the notices that no further state can refute."""
+        return established(self.result.notices, is_complete=self.result.is_complete)
+
+    def provisional_notices(self) -> list[Finding]:
+        """Return what has not happened so far, if the search was long enough for that to be news."""
+        record = self.result
+        is_news = record.stopped_by == StopReason.WALKS or record.statistics.states >= MIN_STATES_FOR_NOTICES
+        return [one for one in record.notices if is_news and one not in self.notices()]
 
     def advice(self, *, in_python: bool = False) -> list[str]:
         """Return how to get further than the search did, and what a repair changes."""

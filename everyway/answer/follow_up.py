@@ -8,10 +8,13 @@ from contextlib import contextmanager
 from attrs import evolve
 
 from everyway.explorer import Check, Limits
+from everyway.explorer.conclusion.rules import Conclusion
+from everyway.explorer.conclusion.single_check import search_and_conclude
 from everyway.explorer.decide import AuditExtent, Decision, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine, stopping_at_work
 from everyway.explorer.portfolio import PORTFOLIO
-from everyway.language import ModelError, UsageError
+from everyway.explorer.safeguards.audit import engine_fault
+from everyway.language import EverywayError, ModelError, UsageError
 from everyway.language.transition_system import has_parts, initial_nodes
 
 MIN_STATES, MAX_STATES = 50_000, 2_000_000
@@ -54,3 +57,16 @@ def decide_further(
     reason_to_stop = stopping_at_work(SLOW_STATES_FACTOR * work)
     allowance = Allowance(max_work=work, reason_to_stop=reason_to_stop, is_one_of_many=True)
     return decide(limited, engine, allowance, audit_extent=AuditExtent.SMALL)
+
+
+def decide_unaudited(check: Check, allowance: Allowance) -> Decision[Explored]:
+    """Decide a further check whose passes are not reported, or are confirmed by ``conclude_further``."""
+    return decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.NONE)
+
+
+def conclude_further(check: Check, allowance: Allowance) -> tuple[Decision[Explored], Conclusion]:
+    """Run a further check with all safeguards. Raises ``EverywayError`` if the audit finds a fault of the engine."""
+    _, decision, conclusion = search_and_conclude(check, PORTFOLIO, allowance)
+    if decision.audit.difference:
+        raise EverywayError(engine_fault(decision.audit.difference).text)
+    return decision, conclusion

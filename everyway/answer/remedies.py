@@ -24,15 +24,11 @@ from everyway.counterexamples.explaining.timed_run import with_last_timeout, wit
 from everyway.counterexamples.runs.spans import Span, find_spans, with_send_times
 from everyway.counterexamples.trace import Remedy, Trace
 from everyway.explorer import Check, Outcome, Verdict
-from everyway.explorer.conclusion.single_check import search_and_conclude
 from everyway.explorer.control import prices
 from everyway.explorer.control.interrupts import is_interrupted
-from everyway.explorer.decide import AuditExtent, decide
 from everyway.explorer.engine import Allowance
 from everyway.explorer.growth.probe import probe_growth
-from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.resolvers.promises import promised
-from everyway.explorer.safeguards.audit import engine_fault
 from everyway.explorer.verdict import UndecidedBy
 from everyway.invariants.machinery.property import Property, claim_of, every_step
 from everyway.language.action import Action, Kind
@@ -42,8 +38,9 @@ from everyway.language.time.clocks import Clocks
 from everyway.language.time.rules import DurationChange, DurationKey, Timing, changed
 from everyway.language.world import World
 from everyway.support.duration import Interval, format_time
-from everyway.support.errors import EverywayError, ModelError, UsageError
 from everyway.support.naming import enumerated
+
+from .follow_up import conclude_further, decide_unaudited, skipping_unfit_checks
 
 REMEDY_WORK, CHECK_WORK = 4.5, 3.0
 """The work of the search for one report, and the limit of each check, in units of about a second."""
@@ -113,7 +110,10 @@ def with_remedies(trace: Trace, check: Check, verdict: Verdict) -> Trace:
         check = check.with_added_bound(parts_of(check.system).widen(growth.bound, trace.states))
     search, remedies = _RemedySearch(check, shown), list[Remedy]()
     for candidate in search.candidates(trace) if 0 < len(trace.steps) <= MAX_STEPS else ():
-        if (found := search.least_change(candidate)) and (remedy := search.confirmed(candidate, found[0])):
+        found, remedy = search.least_change(candidate), None
+        with skipping_unfit_checks():
+            remedy = found and search.confirmed(candidate, found[0])
+        if found and remedy:
             is_cure = remedy.kind in ("timeout", "backoff") and not remedy.breaks
             remedies.insert(0 if is_cure else len(remedies), remedy)
             if is_cure:
@@ -221,12 +221,14 @@ class _RemedySearch:
         """
         if self._work_left <= 0 or is_interrupted():
             raise _UndecidedError
-        try:
+        decision = None
+        with skipping_unfit_checks():  # the model need not work with other durations
             check = evolve(self._check, timing=changed(self._bounds.timing, change))
-            allowance = Allowance(min(self._work_left, CHECK_WORK), is_one_of_many=True)
-            decision = decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.NONE)
-        except (ModelError, UsageError):  # the model need not work with other durations
-            raise _UndecidedError from None
+            decision = decide_unaudited(
+                check, Allowance(min(self._work_left, CHECK_WORK), is_one_of_many=True)
+            )
+        if decision is None:
+            raise _UndecidedError
         [verdict] = decision.verdicts
         steps = len(verdict.path or ())
         self._work_left -= MIN_CHECK_WORK + STEP_WORK * steps + prices.ZONE_TRANSITION * decision.operations
@@ -244,16 +246,11 @@ class _RemedySearch:
         check = evolve(self._check, timing=changed(self._bounds.timing, change))
         if check.system.copy_bound > 1:  # the change may only raise the number of copies that the bug needs
             check = evolve(check, system=check.system.replace(copies=None))
-        try:
-            _, decision, conclusion = search_and_conclude(check, PORTFOLIO, self._allowance)
-            if decision.audit.difference:
-                raise EverywayError(engine_fault(decision.audit.difference).text)
-            if conclusion.verdicts[0].outcome is not Outcome.HOLDS:
-                return None
-            change = self._shortened(change)
-            breaks, has_new_timeout = self._side_effects(change)
-        except (ModelError, UsageError):
+        decision, conclusion = conclude_further(check, self._allowance)
+        if conclusion.verdicts[0].outcome is not Outcome.HOLDS:
             return None
+        change = self._shortened(change)
+        breaks, has_new_timeout = self._side_effects(change)
         if has_new_timeout or is_interrupted():
             return None
         text = candidate.describe(change)
@@ -303,7 +300,7 @@ class _RemedySearch:
         check = Check.of(system, promises, timing=timing, deadlock=False, stop_when_decided=True)
         return [
             claim_of(one.property)
-            for one in decide(check, PORTFOLIO, self._allowance, audit_extent=AuditExtent.NONE).verdicts
+            for one in decide_unaudited(check, self._allowance).verdicts
             if one.outcome is Outcome.VIOLATED or one.undecided_by is UndecidedBy.RUN_BEYOND_BOUND
         ]
 

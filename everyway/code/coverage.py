@@ -7,7 +7,7 @@ from typing import Any
 
 from everyway.language import NodeId
 from everyway.language.code_timers import MAX_OUTLIVED
-from everyway.language.finding import Basis, Finding
+from everyway.language.finding import Basis, Finding, assumption
 from everyway.support.naming import enumerated
 
 from .messages import Failure
@@ -82,17 +82,15 @@ class Coverage:
                 rests_on=Basis.SAMPLE,
             )
         if self._skipped_replays:
-            yield Finding(
+            yield assumption(
                 "clean-replay-skipped",
                 f"{id} keeps no hidden state between runs, such as in a C extension; this was not "
                 f"tested in a fresh interpreter, because {enumerated(list(self._skipped_replays))}",
-                is_assumption=True,
             )
         if self._has_long_timer_chain:
-            yield Finding(
+            yield assumption(
                 "timers-approximated",
                 f"{id} fires {MAX_OUTLIVED} timers in a row; a timer that outlives them may fire earlier than it can",
-                is_assumption=True,
             )
 
 

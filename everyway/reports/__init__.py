@@ -1,1 +1,1 @@
-"""Output formats for results: JSON, the page of the automatic search, exit codes, advice and shared wording."""
+"""Output formats for an ``Answer``: JSON, the page of the automatic search, exit codes and shared wording."""

@@ -28,8 +28,7 @@ from .frontier_scope import scope_sections
 from .frontier_table import cell, columns, footnotes, heading, legend, row_mark, rows, title
 from .frontier_verdict import describe_outcome
 from .frontier_wording import LineKind, cause, describe_standing, undecided_faults
-from .scope import describe_heading
-from .wording import KNOWN_LIMIT_MARK
+from .wording import KNOWN_LIMIT_MARK, describe_heading
 
 _CLASSES = {
     LineKind.PLAIN: "",

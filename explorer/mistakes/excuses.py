@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 
 from everyway.invariants.machinery.needs import Excuse, needs_of
 from everyway.invariants.machinery.property import Property
-from everyway.language.finding import Finding
+from everyway.language.finding import Finding, assumption
 from everyway.support.naming import enumerated
 
 from .vacuity import STATES_EXCUSED
@@ -25,4 +25,4 @@ def excuse_assumptions(holding: Iterable[Property], faults: Iterable[str]) -> It
             )
     for text, names in names_by_cases.items():
         verb = "is" if len(names) == 1 else "are"
-        yield Finding(STATES_EXCUSED, f"{enumerated(names)} {verb} not required {text}", is_assumption=True)
+        yield assumption(STATES_EXCUSED, f"{enumerated(names)} {verb} not required {text}")

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from everyway.inspection.source import definition_of
-from everyway.language.finding import Finding
+from everyway.language.finding import Finding, assumption
 from everyway.language.node import Node
 from everyway.language.step import Step
 
@@ -27,11 +27,10 @@ def is_split_step(result: object, state: Node) -> bool:
 @cache
 def comma_means_either(method: Callable[..., Any], name: str) -> Finding:
     """Return the assumption that a handler's tuple of steps is meant as alternatives."""
-    return Finding(
+    return assumption(
         "tuple-of-steps",
         f"{_place_of_tuple(method)}{name} returns a tuple, and its comma means either step, never both. For both, "
         f"write self.become(...).send(...); for alternatives, return a list",
-        is_assumption=True,
     )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
+from everyway.api.views.captions import MARKS
 from everyway.cli.progress import progress
 from everyway.cli.summary import COLUMN, STYLES
 from everyway.cli.terminal import say
@@ -14,7 +15,6 @@ from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.refinement_json import refinement_as_json
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.wording import MARKS
 
 from .refinement_report import as_report, draw_first
 

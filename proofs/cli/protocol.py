@@ -12,6 +12,7 @@ from typing import Literal
 
 import typer
 
+from everyway.api.views.captions import MARKS
 from everyway.cli.parameters import build, parse_pair
 from everyway.cli.preparation import memory_of
 from everyway.cli.progress import spinner
@@ -36,7 +37,6 @@ from everyway.proofs.reports.protocol_proof import (
     theorem,
     unlisted_reason,
 )
-from everyway.reports.wording import MARKS
 from everyway.support.catalogue import library_name
 from everyway.support.naming import counted, enumerated
 from everyway.support.output_files import write_file

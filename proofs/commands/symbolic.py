@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from everyway.api.views.captions import MARKS, short_subject
 from everyway.cli.command import command
 from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import FormatOptions, ModelOptions, PropertyOption, limit, option
@@ -25,7 +26,6 @@ from everyway.proofs.cli.findings import print_findings
 from everyway.proofs.reports.symbolic_json import verdict_as_json
 from everyway.proofs.symbolic import SymbolicVerdict, decide
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.wording import MARKS, short_subject
 from everyway.support.naming import counted
 
 if TYPE_CHECKING:

@@ -66,7 +66,10 @@ COMMANDS = [
     (["2pc"], "--crashes 0 --timeouts early --network fifo --copies 2"),
     (["2pc"], "--crashes 1 --fairness strong,restarts=weak"),
     (["2pc"], "--losses 1 --bound messages=3"),
-    (["3pc", "--variant", "textbook"], "--losses 1 --delay 1..10ms --timeout-of participant=50ms --drift 0.5%"),
+    (
+        ["3pc", "--variant", "textbook"],
+        "--losses 1 --delay 1..10ms --timeout-of participant=50ms --drift 0.5%",
+    ),
     ([TIMED], "--crashes 0 --param memory=2 --is-eager"),
     ([TIMED], "--crashes 0 --delay 1..3ms --delay ping=2ms"),
     ([TIMED], "--crashes 0 --timeout-of give_up=1..2s --drift 1%"),
@@ -104,7 +107,15 @@ def settings_of(check):
     values = check.as_json()
     promises = [promise.name for promise in check.properties]
     model = asdict(model_of(check.system))
-    return values["model"], model, values["bounds"], check.bound, check.timing, check.system.fairness, promises
+    return (
+        values["model"],
+        model,
+        values["bounds"],
+        check.bound,
+        check.timing,
+        check.system.fairness,
+        promises,
+    )
 
 
 @pytest.mark.parametrize("is_automatic", [False, True])
@@ -121,5 +132,3 @@ def test_a_command_selects_the_given_promises(parse):
     check, _ = parse(["check", "2pc", "--crashes", "1"])
     again, _ = parse(shlex.split(command_of(check, ["2pc"], ["commit validity"]))[1:])
     assert [promise.name for promise in again.properties] == ["commit validity"]
-
-

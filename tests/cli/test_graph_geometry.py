@@ -9,7 +9,7 @@ import pytest
 from testkit.svg_boxes import SVG, rounded_boxes, words_of
 
 from everyway import System
-from everyway.api.views.state_space import whole_space
+from everyway.answer.state_space import whole_space
 from everyway.counterexamples.drawing.canvas import MAX_PIXELS, size_of
 from everyway.counterexamples.drawing.converters import graphviz_svg
 from everyway.counterexamples.drawing.stategraph import to_graphviz

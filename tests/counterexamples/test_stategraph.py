@@ -17,7 +17,7 @@ from everyway import (
     leads_to,
     recoverable,
 )
-from everyway.api.views.state_space import whole_space
+from everyway.answer.state_space import whole_space
 from everyway.counterexamples.drawing.converters import graphviz_svg
 from everyway.counterexamples.drawing.frame import Frame
 from everyway.counterexamples.drawing.run_graph import as_state_graph, select_columns

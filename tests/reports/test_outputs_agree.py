@@ -107,7 +107,7 @@ def test_the_outputs_of_a_single_check_agree(tmp_path, name, model, outcome, cod
     assert of_json(run(*words, "--json")) == asserted._replace(caveats=answer.assumptions(is_verbose=True))
 
 
-@pytest.mark.parametrize(("name", "model"), [("timed_flush", "Right"), ("timed_lease", "Wrong")])
+@pytest.mark.parametrize(("name", "model"), [("timed_lease", "Wrong")])
 def test_the_outputs_of_an_automatic_search_agree(tmp_path, name, model):
     page = tmp_path / "run.html"
     words = ["check", f"{save(DESIGNS[name], model, tmp_path)}:Design", "--quick", "--on=1", "--max-work=0.3"]

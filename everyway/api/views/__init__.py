@@ -1,4 +1,1 @@
-"""What a ``Report`` draws of itself: ``run_page.py``, and ``state_graph.py`` with its ``state_space.py``.
-
-The page includes the test of ``regression.py``, the lines of ``unreached.py`` and the texts of ``captions.py``.
-"""
+"""What a ``Report`` draws of itself: ``run_page.py`` with the test of ``regression.py``, and ``state_graph.py``."""

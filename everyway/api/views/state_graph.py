@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from everyway.answer.state_space import whole_space
 from everyway.counterexamples.drawing.run_graph_svg import save_run_graph
 from everyway.counterexamples.drawing.stategraph import NotDrawable, save_graph
 from everyway.counterexamples.drawing.theme import ThemeName
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Statistics
 from everyway.support.naming import counted
-
-from .state_space import whole_space
 
 
 def save_state_graph(

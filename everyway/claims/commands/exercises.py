@@ -8,13 +8,12 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from everyway.api.views.captions import describe_verdict
+from everyway.api.views.captions import MARKS, describe_verdict
 from everyway.claims.exercise_grader import Exercise, Grade, exercise, exercises, judge
 from everyway.cli.command import command
 from everyway.cli.summary import STYLES, print_run
 from everyway.cli.terminal import console, say
 from everyway.language import UsageError
-from everyway.reports.wording import MARKS
 from everyway.support.naming import counted
 from everyway.support.output_files import write_file
 

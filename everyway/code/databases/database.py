@@ -13,7 +13,7 @@ from everyway.code.captions import describe_row_changes
 from everyway.code.messages import Request, at_node
 from everyway.code.service import Service
 from everyway.language import ModelError, NodeId, Process, UsageError, durable, on, volatile
-from everyway.language.finding import Basis, Finding
+from everyway.language.finding import Basis, Finding, assumption
 from everyway.language.node import Node, Server
 from everyway.language.step import Step
 from everyway.support.naming import enumerated
@@ -139,7 +139,7 @@ def _compound_methods(seen: Sequence[Observations]) -> list[str]:
 
 
 def _assumption(code: str, text: str) -> Finding:
-    return Finding(code, text, is_assumption=True)
+    return assumption(code, text)
 
 
 def _may_call(node: Node, database: NodeId) -> bool:

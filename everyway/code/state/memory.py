@@ -31,7 +31,7 @@ from everyway.inspection.attributes import ATOMS, UNSET, is_immutable, native_ba
 from everyway.inspection.ownership import Owner, owner_of, owner_of_class
 from everyway.inspection.references import cells_of, imports_in, names_in, nested_codes
 from everyway.language import ModelError
-from everyway.language.finding import Finding
+from everyway.language.finding import Finding, assumption
 from everyway.language.purity.determinism import _is_nondeterministic
 from everyway.language.purity.model_code import ModelCode
 
@@ -196,7 +196,7 @@ class Memory:
                 fixed += gc.get_referents(value)
         elif path.is_users and not locations and not issubclass(kind, Enum) and not callable(value):
             text = f"{path.where} holds a {kind.__qualname__}, which cannot be inspected; it was taken to be constant"
-            self.findings[Finding("memory-assumed-constant", text, is_assumption=True)] = None
+            self.findings[assumption("memory-assumed-constant", text)] = None
         return locations, fixed
 
     def _look_for_impure_defaults(self, kind: type) -> None:
@@ -206,7 +206,7 @@ class Memory:
             if isinstance(one, BuiltinFunctionType) and _is_nondeterministic(one):
                 self.impure_default = f"a default of {kind.__name__} calls {one.__qualname__}()"
                 text = f"{self.impure_default}; only one result of that was explored"
-                self.findings[Finding("library-impure", text, is_assumption=True)] = None
+                self.findings[assumption("library-impure", text)] = None
 
     def _register(self, location: Location, path: _Path, name: Any) -> None:
         location.where, location.is_users, location.name = path.where, path.is_users, name

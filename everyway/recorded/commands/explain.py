@@ -9,6 +9,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
+from everyway.api.views.captions import MARKS
 from everyway.cli.command import command
 from everyway.cli.model_command import WORDS, ModelCommand
 from everyway.cli.options import (
@@ -30,7 +31,6 @@ from everyway.language import Protocol, UsageError
 from everyway.recorded.reports.logs import describe_alternatives, logs_as_json
 from everyway.recorded.trace_validation import LogReport, explain_logs
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.wording import MARKS
 from everyway.support.naming import counted
 from everyway.support.printable import printable
 

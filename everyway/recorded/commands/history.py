@@ -9,6 +9,7 @@ import typer
 from attrs import evolve
 from rich.console import Console
 
+from everyway.api.views.captions import MARKS
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions, ThemeOption, option
 from everyway.cli.pictures import NOTHING_TO_DRAW
@@ -33,7 +34,6 @@ from everyway.recorded.reports.history import (
     reason,
     summary,
 )
-from everyway.reports.wording import MARKS
 from everyway.support.errors import did_you_mean
 from everyway.support.glyphs import for_encoding
 from everyway.support.output_files import write_file
