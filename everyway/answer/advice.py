@@ -17,7 +17,9 @@ from everyway.explorer.growth.probe import bound_option, describe_growth
 from everyway.explorer.resolvers.implicit import implicit_promises
 from everyway.explorer.verdict import UndecidedBy
 from everyway.language import System
+from everyway.language.faults import FAULTS
 from everyway.language.transition_system import TransitionSystem, model_of
+from everyway.support.naming import enumerated
 
 from .dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 from .record import CheckRecord
@@ -29,7 +31,6 @@ if TYPE_CHECKING:
 
 MIN_SPILLED_BYTES = 1 << 20
 """If the states take less memory than this, something else has used it up, and ``--spill`` cannot help."""
-SEARCH_LONGER = "try --within 10m"
 _SIZE_LIMITS = (StopReason.MAX_STATES, StopReason.MAX_SECONDS, StopReason.MAX_MEMORY)
 
 
@@ -54,11 +55,18 @@ def advise_on_frontier(frontier: Frontier) -> list[str]:
     lines += recovery_lines(frontier)
     if (found := break_to_show(frontier)) is not None and _assumes_endless_counter(found):
         lines.append("if the counter has an end, check with only --max-states 100M")
-    if frontier.scope.undecided and not frontier.mistakes:
-        lines.append(SEARCH_LONGER)
+    if frontier.open_cells and not frontier.mistakes:
+        lines.append(f"--within 10m, or one check for each open cell: {_describe_open_cells(frontier)}")
     if frontier.outcome is Outcome.HOLDS:
         lines += describe_missed_bug(model_of(frontier.check.system))
     return lines
+
+
+def _describe_open_cells(frontier: Frontier) -> str:
+    kinds: dict[str, list[str]] = {}
+    for kind, names in frontier.open_cells.items():
+        kinds.setdefault(enumerated([f'"{name}"' for name in names]), []).append(FAULTS[kind].plural)
+    return "; ".join(f"{names} under {enumerated(faults)}" for names, faults in kinds.items())
 
 
 def recovery_lines(frontier: Frontier) -> list[str]:

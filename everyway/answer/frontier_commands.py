@@ -11,6 +11,7 @@ from everyway.answer.arguments import command_of, with_faults
 from everyway.answer.shown_breaks import bugs_to_show
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.frontier import Break, Ending, Frontier
+from everyway.automatic.frontier.space.budgets import only
 from everyway.explorer.engines.timed.zone_search import DECIDED, obstacle_to_progress
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -31,7 +32,7 @@ def break_command(found: Break, model: Sequence[str], options: Sequence[str] = (
 
 
 def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]:
-    """Yield the command that is most likely to decide the promises that are undecided even without faults.
+    """Yield the command that is most likely to decide the promises without faults, or else the first open cell.
 
     A single check gives all its time to one configuration. A search that started outside the assumptions is repeated
     within them instead.
@@ -39,7 +40,11 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
     check, undecided = frontier.check, _undecided_without_faults(frontier)
     exceeded = exceeded_assumptions(frontier)
     may_be_endless = frontier.stuck_call or frontier.growth
-    if may_be_endless or frontier.unconfirmed or not (exceeded or (undecided and not frontier.mistakes)):
+    if may_be_endless or frontier.unconfirmed or (frontier.mistakes and not exceeded):
+        return
+    if not (exceeded or undecided):
+        for kind, promises in list(frontier.open_cells.items())[:1]:
+            yield _cell_command(frontier, model, kind, promises)
         return
     if exceeded:
         yield command_of(
@@ -62,6 +67,41 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
         usual = with_faults(check, evolve(fault_budgets(check.system), **on_request))
         options = ["--engine", "reference"] if frontier.ended_by is Ending.AUDIT else []
         yield command_of(usual, model, names, options=options or ["--reduce"] * frontier.is_reducible)
+
+
+def gating_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]:
+    """Yield commands that repeat only what an undecided search has decided, and so can pass in CI.
+
+    These are an automatic search for the decided promises, and a single check of the others under each decided fault.
+    """
+    has_doubt = frontier.unconfirmed or frontier.is_interrupted or frontier.stuck_call
+    if frontier.outcome is not Outcome.UNKNOWN or has_doubt:
+        return
+    decided = [one.property for one in frontier.standings if one.outcome is Outcome.HOLDS]
+    if any(prop.kind is not PropertyKind.POSSIBLE for prop in decided):
+        names, options = [prop.name for prop in decided], ["--quick"] if frontier.is_quick else []
+        yield command_of(frontier.check, model, names, is_automatic=True, options=options)
+    others = [one for one in frontier.standings if one.is_open]
+    commands = [
+        _cell_command(frontier, model, kind, names)
+        for kind in frontier.kinds
+        if kind not in frontier.impossible
+        if (names := [one.property.name for one in others if one.most_survived(kind)])
+    ]
+    if others and not commands:
+        commands = [command_of(frontier.check, model, [one.property.name for one in others])]
+    yield from commands
+
+
+def _cell_command(frontier: Frontier, model: Sequence[str], kind: str, promises: Sequence[str]) -> str:
+    """Return the single check of some promises under one fault of a kind, within the bound of the report."""
+    given = fault_budgets(frontier.check.system)
+    if kind == "crashes" and any(frontier[name].relies_on_restarts for name in promises):
+        kind = "restarts"
+    raised = {
+        name: evolve(budget, count=budget.count or 1) for name, budget in given if name in only(kind, 1)
+    }
+    return command_of(with_faults(frontier.check, evolve(given, **raised)), model, promises)
 
 
 def _undecided_without_faults(frontier: Frontier) -> list[Property]:

@@ -54,7 +54,8 @@ def test_the_first_words_tell_the_exit_code(unfinished, changes, code, beginning
 
 
 def test_json_advises_a_longer_search_as_the_terminal_does(unfinished):
-    assert as_json(unfinished)["advice"] == ["try --within 10m"]
+    [advice] = as_json(unfinished)["advice"]
+    assert advice.startswith("--within 10m, or one check for each open cell: ")
 
 
 @frozen

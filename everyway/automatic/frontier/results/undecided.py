@@ -46,6 +46,9 @@ def _limit_reached(climb: Climb, config: Configuration) -> str:
     for name, notes in climb.evidence.boundary_notes.items():
         if config in notes and config not in climb.evidence.held[name]:
             return f"for '{name}', {notes[config].why}"
+        passes = [held for held in climb.evidence.held[name] if climb.evidence.covers(name, held, config)]
+        if passes and all(held in notes and notes[held].is_partial for held in passes):
+            return f"for '{name}', {notes[min(passes)].why}"
     for name in climb.evidence.properties:
         if has_stalled(climb.evidence, name, config) and not is_held(climb.evidence, name, config):
             return f"not searched for '{name}', which may already be broken"

@@ -1,0 +1,173 @@
+"""The cells that a pass needs get the work first, and an undecided ending says how to go on."""
+
+import math
+import re
+import shlex
+
+import pytest
+from attrs import frozen
+from testkit.planning import keep_stages, set_limits
+from typer.testing import CliRunner
+
+from everyway import (
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    always,
+    choice,
+    climb,
+    durable,
+    on,
+    recoverable,
+    restart,
+    volatile,
+)
+from everyway.answer.frontier_commands import deciding_commands, gating_commands
+from everyway.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.automatic.frontier.checks.work import Effort, WorkBudget
+from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.knowledge.doubted import with_too_many_waits
+from everyway.automatic.frontier.planning.requests import Request
+from everyway.automatic.frontier.planning.stages import table
+from everyway.automatic.frontier.results.undecided import why_undecided
+from everyway.cli.program import app
+from everyway.explorer.verdict import UndecidedBy, Verdict, Waits
+
+MODEL = f"{__file__}:Repairs"
+
+
+class Ping(Message): ...
+
+
+@frozen
+class Server(Node):
+    """After a restart it takes many steps."""
+
+    has_pinged: bool = durable(False)
+    repairs: int = volatile(0)
+
+    @choice
+    def ping(self):
+        return None if self.has_pinged else self.become(has_pinged=True).send("sink", Ping())
+
+    @restart
+    def recover(self):
+        return self.become(repairs=100)
+
+    @choice
+    def repair(self):
+        return self.become(repairs=self.repairs - 1) if self.repairs else None
+
+
+@frozen
+class Sink(Node):
+    can_fail = False
+    has_heard: bool = durable(False)
+
+    @on(Ping)
+    def hear(self):
+        return self.become(has_heard=True)
+
+
+class Repairs(Protocol):
+    def nodes(self):
+        return {"server": Server(), "sink": Sink()}
+
+    def promises(self):
+        return [
+            always(lambda world: world["server"].has_pinged or not world["sink"].has_heard, name="caused"),
+            recoverable(lambda world: not world["server"].repairs, name="repaired"),
+        ]
+
+
+@pytest.fixture
+def low_limits(monkeypatch):
+    """Only the last try is long enough for progress after a restart."""
+    keep_stages(monkeypatch, "cheap cells", "all faults at once", "any number of faults", "remaining cells")
+    set_limits(monkeypatch, MIN_SLICE_WORK=0.1, VERDICT_WORK=0.1)
+    monkeypatch.setattr(table, "retry", lambda _: iter(()))
+
+
+def stages_of(**options):
+    stages = []
+    found = climb(
+        Repairs(),
+        within=math.inf,
+        workers=1,
+        on_progress=lambda search: stages.append(search.stage),
+        **options,
+    )
+    return found, list(dict.fromkeys(stages))
+
+
+@pytest.mark.usefixtures("low_limits")
+def test_an_open_cell_gets_the_remaining_work_before_the_budgets_rise():
+    found, stages = stages_of(max_work=100)
+    assert found.outcome is Outcome.HOLDS
+    assert stages.index("remaining cells") < stages.index("any number of faults")
+
+
+@pytest.mark.usefixtures("low_limits")
+def test_a_quick_search_raises_no_budget_while_a_cell_is_open():
+    found, stages = stages_of(max_work=100, quick=True)
+    assert found.open_cells == {"restarts": ["repaired"]}
+    assert "any number of faults" not in stages
+
+
+def run(command):
+    return CliRunner().invoke(app, shlex.split(command)[1:])
+
+
+def test_the_commands_of_an_undecided_ending_pass(low_limits):
+    ending = run(f"everyway check {shlex.quote(MODEL)} --quick --on 1")
+    assert ending.exit_code == 3
+    text = re.sub(r"\\\n +", "", ending.stdout)
+    assert '--within 10m, or one check for each open cell: "repaired" under restarts' in " ".join(
+        text.split()
+    )
+    advice, gates = (re.findall(r"everyway check .*", part) for part in text.split("for CI"))
+    assert [shlex.split(command)[3:] for command in advice] == [
+        ["--crashes", "1", "--restarts", "1", "-p", "repaired"]
+    ]
+    assert [" ".join(shlex.split(command)[3:]) for command in gates] == [
+        "-p caused --quick",
+        "--crashes 1 -p repaired",
+        "--partitions 1 -p repaired",
+    ]
+    assert [run(command).exit_code for command in (*advice, *gates)] == [0] * 4
+
+
+def test_without_a_decided_fault_the_gate_has_no_faults():
+    found = climb(Repairs(), within=math.inf, max_work=1e-9, workers=1, quick=True)
+    assert list(deciding_commands(found, ["m.py"])) == [
+        "everyway check m.py --losses 1 -p caused -p repaired"
+    ]
+    assert list(gating_commands(found, ["m.py"])) == ["everyway check m.py --crashes 0 -p caused -p repaired"]
+
+
+def test_a_partial_pass_gives_its_own_reason_and_is_tried_again():
+    search = Climb(Repairs(), CheckTemplate(None, ()))
+    evidence = search.evidence
+    [cell] = [one for one in search.plan.state.singles if evidence.space.level("losses", one)]
+    partial = Verdict(
+        evidence.properties["repaired"],
+        Outcome.HOLDS,
+        why="too many waits",
+        rests_on_boundary=True,
+        waits=Waits.UNFOLLOWED,
+        undecided_by=UndecidedBy.TOO_MANY_WAITS,
+    )
+    evidence.held["repaired"].add(cell)
+    evidence.boundary_notes["repaired"] = {cell: partial}
+    assert why_undecided(search, cell) == "for 'repaired', too many waits"
+    assert (with_too_many_waits(evidence, cell), search.plan.state.needed_cells) == ({"repaired"}, [cell])
+    requests = [Request(cell, 1, retries_waits=retries) for retries in (False, True)]
+    assert ["repaired" in search.history.promises_for(request) for request in requests] == [False, True]
+
+
+def test_overhead_uses_up_the_budget_but_says_nothing_about_the_size_of_a_model():
+    plain, audited = WorkBudget(10), WorkBudget(10)
+    plain.charge(Effort(), ())
+    audited.charge(Effort(overhead=3), ())
+    assert (audited.used, audited.left) == (plain.used, pytest.approx(plain.left - 3))
