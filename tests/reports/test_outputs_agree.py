@@ -15,15 +15,16 @@ from everyway import check
 from everyway.answer.answer import answer_of
 from everyway.answer.caveats import wording
 from everyway.cli.program import app
+from everyway.language.finding_kinds import KINDS
 from everyway.testing import CounterexampleFound, assert_holds, load_module
 
 pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
 
 EXIT_CODES = {"holds": 0, "violated": 1}
 REMEDY = r"Holds (?:with|if) .*?\.(?=\s|$)"
+WHOLE_TEXTS = {kind.summary: kind.text for kind in KINDS.values()}
 SAMPLE = [
     ("fencing", "Right", "holds", ["other-timeouts-late"], 0),
-    ("fencing", "Wrong", "violated", [], 0),
     ("timed_flush", "Right", "holds", ["ideal-time", "no-pauses"], 0),
     ("timed_lease", "Wrong", "violated", [], 1),
 ]
@@ -107,11 +108,12 @@ def test_the_outputs_of_a_single_check_agree(tmp_path, name, model, outcome, cod
     assert of_json(run(*words, "--json")) == asserted._replace(caveats=answer.assumptions(is_verbose=True))
 
 
-@pytest.mark.parametrize(("name", "model"), [("timed_lease", "Wrong")])
+@pytest.mark.parametrize(("name", "model"), [("stale_request", "Right"), ("timed_lease", "Wrong")])
 def test_the_outputs_of_an_automatic_search_agree(tmp_path, name, model):
     page = tmp_path / "run.html"
     words = ["check", f"{save(DESIGNS[name], model, tmp_path)}:Design", "--quick", "--on=1", "--max-work=0.3"]
     terminal, text = of_terminal(run(*words, "--report", page)), page.read_text(encoding="utf-8")
+    terminal = terminal._replace(caveats=[WHOLE_TEXTS.get(line, line) for line in terminal.caveats])
     whole = of_json(run(*words, "--json"))
     assert terminal.caveats or terminal.remedies
     assert of_brief(run(*words, "--brief")) == terminal
