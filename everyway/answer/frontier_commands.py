@@ -96,8 +96,6 @@ def gating_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]:
 def _cell_command(frontier: Frontier, model: Sequence[str], kind: str, promises: Sequence[str]) -> str:
     """Return the single check of some promises under one fault of a kind, within the bound of the report."""
     given = fault_budgets(frontier.check.system)
-    if kind == "crashes" and any(frontier[name].relies_on_restarts for name in promises):
-        kind = "restarts"
     raised = {
         name: evolve(budget, count=budget.count or 1) for name, budget in given if name in only(kind, 1)
     }
