@@ -180,7 +180,7 @@ def stop_checks_at_random(monkeypatch, seed):
 
     monkeypatch.setattr(TaskBuilder, "build", build_with_limit)
     monkeypatch.setattr(samples, "search_without_bound", lambda *_: iter(()))
-    keep_stages(monkeypatch, "single faults", "safety", "cheap cells", "the table", "smaller instances")
+    keep_stages(monkeypatch, "single faults", "safety", "cheap cells", "the table", "smaller bounds")
 
 
 @pytest.fixture

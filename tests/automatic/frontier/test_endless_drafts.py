@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 from attrs import frozen
-from testkit.planning import keep_stages, set_limits
+from testkit.planning import set_limits
 
 from everyway import (
     Envelope,
@@ -16,11 +16,9 @@ from everyway import (
     Timing,
     always,
     check,
-    choice,
     climb,
     durable,
     on,
-    parameter,
     timeout,
 )
 from everyway.answer.frontier_commands import deciding_commands
@@ -117,36 +115,6 @@ def test_any_number_of_duplicates_is_given_up_with_the_reason():
 
 def test_a_single_check_follows_the_duplicates_to_the_cap():
     assert check(Putting(), FINE, duplicates="any", reduce=True).outcome is Outcome.HOLDS
-
-
-@frozen
-class Runaway(Store):
-    """With three rounds, it counts forever after a duplicate."""
-
-    rounds: int = 0
-
-    @choice
-    def run(self):
-        if self.count > 1 and self.rounds > 2:
-            return self.become(count=self.count + 1)
-
-
-@frozen
-class Rounds(Putting):
-    rounds: int = parameter(3)
-
-    def nodes(self):
-        return {"A": Runaway(rounds=self.rounds), "B": Store()}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("fewest", "note"), [(0, "; holds with rounds = 2"), (3, "")])
-def test_an_open_cell_names_a_smaller_instance_only_if_that_holds(monkeypatch, fewest, note):
-    monkeypatch.setattr(Bounding, "may_probe", lambda *_: False)
-    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
-    found = search(Rounds(), 5, always(lambda world: world["A"].rounds >= fewest, name="enough"))
-    assert found.undecided_reasons == {"duplicates": f"A.count keeps growing{note}"}
-    assert found.mistakes == ()
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ from everyway import (
 )
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.planning.stages import samples, table
+from everyway.automatic.frontier.planning.stages import samples
 from everyway.automatic.frontier.results.undecided import why_undecided
 from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, MAX_LOWER_LEVELS
 from everyway.automatic.frontier.space.budgets import CheckedBudget, Survival
@@ -109,7 +109,6 @@ def test_the_stages_ask_for_few_values_although_no_check_takes_work():
     def values(stage):
         return {state.space.level("lease_ms", request.config) for batch in stage(state) for request in batch}
 
-    assert values(table.try_smaller_instances) == set(range(1, MAX_LOWER_LEVELS))
     assert values(samples.sample_combinations) == {
         *range(MAX_LOWER_LEVELS),
         *range(LARGE, LARGE + MAX_INCREASE + 1),

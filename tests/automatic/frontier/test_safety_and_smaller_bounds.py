@@ -103,7 +103,7 @@ def from_level_three(monkeypatch):
 @pytest.mark.usefixtures("without_reduced_search")
 def test_no_cell_passes_with_a_counter_that_rises_only_once(monkeypatch):
     monkeypatch.setattr(Server, "large_term", 2)
-    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
+    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller bounds")
     set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
     found = climb(Terms(), LiveTerms().promises(), within=math.inf, max_work=100, workers=1)
     cells = [cell(standing, "restarts").text for standing in found.standings]
@@ -115,9 +115,7 @@ def test_one_rise_is_searched_only_for_failures_of_progress(model, expected):
     state = Climb(model(), CheckTemplate(None, ())).plan.state
     evidence = state.evidence
     evidence.bounding.add_growth(state.space.default, NO_BOUND, probe_growth(evidence.check.system).parts)
-    requests = [
-        state.history.with_bound(one) for batch in table.try_smaller_instances(state) for one in batch
-    ]
+    requests = [state.history.with_bound(one) for batch in table.try_smaller_bounds(state) for one in batch]
     assert {(request.rises, request.ignores_passes) for request in requests} == expected
 
 
@@ -134,7 +132,7 @@ def test_the_reduced_search_tries_four_terms_under_delays_alone():
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_reduced_search", "from_level_three")
 def test_a_large_cell_gets_a_smaller_bound_and_the_others_keep_theirs(monkeypatch):
-    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
+    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller bounds")
     set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
     found = climb(Terms(), within=math.inf, max_work=100, workers=1)
     standing = found["natural"]
@@ -155,7 +153,7 @@ def test_a_large_cell_gets_a_smaller_bound_and_the_others_keep_theirs(monkeypatc
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_reduced_search", "from_level_three")
 def test_a_bug_that_the_smaller_bound_hides_is_outside_every_claim(monkeypatch):
-    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
+    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller bounds")
     replace_stage(monkeypatch, "single faults", lambda state: iter([state.samples([state.space.default])]))
     set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
     unrepaired = always(lambda world: sum(world["server"].repairs) < 5, name="unrepaired")

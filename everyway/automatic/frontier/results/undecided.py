@@ -11,14 +11,12 @@ from everyway.automatic.frontier.knowledge.implications import (
     is_broken,
     is_held,
     open_promises,
-    unused_faults,
 )
 from everyway.automatic.frontier.space.axes import ANY
-from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
+from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.growth.parts import Growth
 from everyway.explorer.growth.probe import MAX_SECONDS, probe_growth, with_room_for_jumps
 from everyway.explorer.verdict import Verdict, weakest
-from everyway.invariants.machinery.property import PropertyKind
 
 HURRIED_PROBE_SECONDS = 1.0
 _HURRIED = (Ending.MAX_SECONDS, Ending.INTERRUPT)
@@ -39,7 +37,7 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
             return obstacle
     if climb.ended_by is Ending.BUG:
         return "the search ended soon after the bug"
-    return _limit_reached(climb, config) + _smaller_instance(evidence, config)
+    return _limit_reached(climb, config)
 
 
 def _limit_reached(climb: Climb, config: Configuration) -> str:
@@ -74,24 +72,6 @@ def _has_chosen_bound(climb: Climb, growth: Growth) -> bool:
     bounding = climb.evidence.bounding
     name = growth.parts[0].name if growth.parts else growth.name
     return bounding.is_enabled and any(part.name == name for part in bounding.parts)
-
-
-def _smaller_instance(evidence: Evidence, config: Configuration) -> str:
-    """Name the largest instance with one parameter lowered in which the open promises hold; empty if there is none."""
-    names = [
-        name
-        for name in open_promises(evidence, config)
-        if evidence.properties[name].kind is not PropertyKind.POSSIBLE
-    ]
-    for position, axis in enumerate(evidence.axes):
-        if not (names and axis.is_parameter):
-            continue
-        for level in reversed(axis.lower_levels):
-            smaller = moved(config, position, level - axis.usual)
-            has_struck = smaller in evidence.complete and not unused_faults(evidence, smaller)
-            if has_struck and axis.value(level) and all(is_held(evidence, name, smaller) for name in names):
-                return f"; holds with {axis.name.lstrip('_').replace('_', ' ')} = {axis.value(level)}"
-    return ""
 
 
 def growth_by_duplicates(climb: Climb) -> Growth | None:
