@@ -239,7 +239,7 @@ class _Printer:
 
     def _print_failure(self, result: PromiseProof) -> None:
         """Print the counterexample, the line that stopped the prover, or the step that could not be excluded."""
-        from everyway.counterexamples.terminal import to_terminal
+        from everyway.counterexamples.terminal import TerminalDiagram
 
         self._out.print()
         self._out.rule(style="dim")
@@ -248,7 +248,7 @@ class _Printer:
         if (report := result.violation) is not None:
             trace = report.trace(report.verdicts[0])
             explanation = report.explanation(report.verdicts[0], trace)
-            self._out.print(to_terminal(trace, explanation=explanation))
+            self._out.print(TerminalDiagram(trace, explanation=explanation))
         elif result.attempt.source:
             self._line(result.attempt.source, "bold", column=COLUMN + 2)
         elif result.attempt.step:

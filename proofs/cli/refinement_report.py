@@ -9,7 +9,7 @@ from everyway.api.report import Report
 from everyway.cli.check_summary import printing_report
 from everyway.cli.options import FormatOptions, ReportOptions
 from everyway.cli.terminal import console, print_json
-from everyway.counterexamples.terminal import to_terminal
+from everyway.counterexamples.terminal import TerminalDiagram
 from everyway.explorer import Check, Finding, Limits, Outcome
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import RefinementResult
@@ -65,7 +65,7 @@ def draw_first(report: Report, console: Console) -> None:
         if verdict.outcome is Outcome.VIOLATED:
             console.print()
             console.rule(style="dim")
-            console.print(to_terminal(report.trace(verdict)))
+            console.print(TerminalDiagram(report.trace(verdict)))
             return
 
 

@@ -8,7 +8,7 @@ from everyway import always, check
 from everyway.cli.terminal import console, say
 from everyway.counterexamples.drawing import canvas, digraph
 from everyway.counterexamples.drawing.converters import svg_to_png
-from everyway.counterexamples.terminal import to_terminal
+from everyway.counterexamples.terminal import TerminalDiagram
 
 
 class Greeting:
@@ -32,7 +32,7 @@ def test_a_terminal_loses_only_what_its_encoding_lacks(encoding, ascii_only, exp
     out = console(io.TextIOWrapper(io.BytesIO(), encoding=encoding), ascii_only=ascii_only)
     with out.capture() as captured:
         say(out, "张三 + Андрей ≤ 2")
-        out.print(to_terminal(report.trace(report.shown())))
+        out.print(TerminalDiagram(report.trace(report.shown())))
     line, diagram = captured.get().split("\n", 1)
     assert line == f"{expected} <= 2"
     assert expected in diagram

@@ -4,6 +4,7 @@ import pytest
 from attrs import frozen
 from testkit.causes import counterexample, waiting
 from testkit.racing_designs import model_of
+from testkit.terminal_text import to_text
 
 from everyway import (
     Message,
@@ -18,7 +19,6 @@ from everyway import (
     timeout,
 )
 from everyway.counterexamples.drawing.annotations import step_notes
-from everyway.counterexamples.terminal import to_text
 from everyway.counterexamples.trace import Fate
 
 

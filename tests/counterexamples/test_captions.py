@@ -9,12 +9,12 @@ import pytest
 from script import describe_causes
 from testkit.faulty_models import Migration, Webhooks, counterexample
 from testkit.svg_boxes import words_of
+from testkit.terminal_text import to_text
 
 from everyway import Protocol, always, every_step
 from everyway.code import client, process, service
 from everyway.code.messages import Request, Result, encode_value
 from everyway.counterexamples.drawing.svg import to_svg
-from everyway.counterexamples.terminal import to_text
 from everyway.counterexamples.wording.abbreviations import abbreviate
 
 

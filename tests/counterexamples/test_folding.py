@@ -3,11 +3,12 @@
 import pytest
 from attrs import evolve
 from sample_traces import crowd, three_phase_commit
+from testkit.terminal_text import to_text
 
 from everyway.counterexamples.drawing.layout import lay_out
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.runs.folding import MAX_ROWS, folds
-from everyway.counterexamples.terminal import Caption, TerminalDiagram, to_text
+from everyway.counterexamples.terminal import Caption, TerminalDiagram
 from everyway.counterexamples.trace import Cause, Fate
 
 

@@ -2,12 +2,12 @@
 
 import pytest
 from attrs import frozen
+from testkit.terminal_text import to_text
 
 from everyway import Message, Node, Protocol, always, check, choice, durable, on, timeout, volatile
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.drawing.annotations import frame_of
 from everyway.counterexamples.drawing.layout import lay_out_picture
-from everyway.counterexamples.terminal import to_text
 from everyway.reports.wording import describe_violation
 
 

@@ -4,11 +4,11 @@ from xml.etree import ElementTree
 
 import pytest
 from attrs import frozen
+from testkit.terminal_text import to_text
 
 from everyway import Message, Node, Protocol, always, check, choice, durable, on
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.svg import to_svg
-from everyway.counterexamples.terminal import to_text
 from everyway.models import acid, base_store, duel, paxos, raft, split_brain, three_phase_commit
 
 

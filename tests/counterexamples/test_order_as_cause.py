@@ -2,6 +2,7 @@
 
 from attrs import frozen
 from testkit.causes import causes, counterexample
+from testkit.terminal_text import to_text
 
 from everyway import (
     Map,
@@ -19,7 +20,6 @@ from everyway import (
     timeout,
 )
 from everyway.counterexamples.drawing.layout import LINE_HEIGHT, lay_out
-from everyway.counterexamples.terminal import to_text
 
 DOCTORS = ("cardiologist_on_nights", "anaesthetist_on_nights")
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 from testkit.outside_cases import CASES
+from testkit.terminal_text import to_text
 
 from everyway import check
 from everyway.counterexamples.drawing.layout import lay_out
 from everyway.counterexamples.explaining.explanation import causes_and_writes
-from everyway.counterexamples.terminal import to_text
 
 FOLDER = Path(__file__).with_name("outside_models")
 

@@ -2,10 +2,10 @@
 
 from attrs import frozen
 from testkit.causes import counterexample
+from testkit.terminal_text import to_text
 
 from everyway import Message, Node, Protocol, Shared, action, always, check, choice, durable, on
 from everyway.api.views.run_page import page_data
-from everyway.counterexamples.terminal import to_text
 
 
 class End(Message): ...

@@ -5,6 +5,7 @@ import re
 import pytest
 from attrs import frozen
 from testkit.causes import counterexample
+from testkit.terminal_text import to_text
 
 from everyway import (
     LATER,
@@ -25,7 +26,6 @@ from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.explaining.explanation import Need, cause_sections
 from everyway.counterexamples.replaying.replay import replayed
 from everyway.counterexamples.runs.stopped import stopped_messages
-from everyway.counterexamples.terminal import to_text
 from everyway.models.three_phase_commit import ThreePhaseCommit
 
 CALLERS = "ABCDEFG"

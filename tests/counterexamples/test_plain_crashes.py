@@ -1,6 +1,7 @@
 """A crash is shown with the handler and the erased values that matter, and no others."""
 
 from attrs import frozen
+from testkit.terminal_text import to_text
 
 from everyway import (
     Fairness,
@@ -16,7 +17,6 @@ from everyway import (
     volatile,
 )
 from everyway.counterexamples.explaining.explanation import describe_cause
-from everyway.counterexamples.terminal import to_text
 
 
 class Drain(Message): ...

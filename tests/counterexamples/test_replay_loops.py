@@ -4,11 +4,11 @@ import re
 
 import pytest
 from attrs import evolve
+from testkit.terminal_text import to_text
 
 from everyway import Fairness, Faults, check
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.replaying.replay import ReplayError, replayed
-from everyway.counterexamples.terminal import to_text
 from everyway.json_report import as_json
 from everyway.models.duel import Duel, something_is_accepted
 

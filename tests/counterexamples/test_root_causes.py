@@ -3,11 +3,11 @@
 from attrs import evolve, frozen
 from outside_models.lost_update import Counter, Set, Store
 from testkit.causes import Bank, Credit, Hello, Ledger, Teller, causes, counterexample
+from testkit.terminal_text import to_text
 
 from everyway import Network, Node, Protocol, always, choice, durable, eventually, on, timeout
 from everyway.counterexamples.explaining.explanation import cause_sections
 from everyway.counterexamples.runs.folding import describe_fold, folds
-from everyway.counterexamples.terminal import to_text
 
 
 class ClosedBank(Protocol):

@@ -5,6 +5,7 @@ import inspect
 import pytest
 from attrs import frozen
 from testkit.causes import counterexample
+from testkit.terminal_text import to_text
 
 from everyway import (
     Message,
@@ -28,7 +29,6 @@ from everyway.answer.traces import _find_round, trace_for
 from everyway.counterexamples.causes import prospects
 from everyway.counterexamples.drawing.annotations import frame_of, step_notes
 from everyway.counterexamples.drawing.mermaid import to_mermaid
-from everyway.counterexamples.terminal import to_text
 from everyway.counterexamples.trace import Round
 from everyway.explorer.verdict import Outcome, Stall, Verdict
 from everyway.models import two_phase_commit

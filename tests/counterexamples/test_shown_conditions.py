@@ -3,9 +3,9 @@
 import pytest
 from attrs import frozen
 from testkit.causes import counterexample
+from testkit.terminal_text import to_text
 
 from everyway import Message, Node, Protocol, Step, always, choice, durable, eventually, on, recoverable
-from everyway.counterexamples.terminal import to_text
 
 
 class Commit(Message): ...

@@ -9,8 +9,9 @@ from rich.console import Console
 from rich.panel import Panel
 from sample_traces import SAMPLES, crash_while_sending, crowd, election, jugs, lone_node, three_phase_commit
 from script import Script
+from testkit.terminal_text import to_text
 
-from everyway.counterexamples.terminal import to_terminal, to_text
+from everyway.counterexamples.terminal import TerminalDiagram
 
 
 def far_east():
@@ -29,7 +30,7 @@ def far_east():
 def segments(trace):
     """Return the pieces of text that rich would print, with their styles."""
     console = Console(width=80, file=io.StringIO(), force_terminal=True, color_system="standard")
-    return list(console.render(to_terminal(trace)))
+    return list(console.render(TerminalDiagram(trace)))
 
 
 TRACES = {"far_east": far_east, **{f"crowd of {n}": lambda n=n: crowd(n, 30, n) for n in range(2, 9)}}
@@ -181,7 +182,7 @@ def test_colours_are_left_out_where_the_user_asks_for_none(monkeypatch, is_asked
     if is_asked:
         monkeypatch.setenv("NO_COLOR", "1")
     console = Console(width=80, file=io.StringIO(), force_terminal=True, color_system="standard")
-    console.print(to_terminal(three_phase_commit()))
+    console.print(TerminalDiagram(three_phase_commit()))
     codes = re.findall(r"\x1b\[([\d;]*)m", console.file.getvalue())
     colours = {code for codes_of_one in codes for code in codes_of_one.split(";") if code[:1] in ("3", "9")}
     assert (colours - {"3"} == set()) is is_asked  # 3 is italic
@@ -189,7 +190,7 @@ def test_colours_are_left_out_where_the_user_asks_for_none(monkeypatch, is_asked
 
 def test_a_frame_around_it_leaves_it_less_room():
     console = Console(width=90, file=io.StringIO(), legacy_windows=False)
-    console.print(Panel(to_terminal(three_phase_commit())))
+    console.print(Panel(TerminalDiagram(three_phase_commit())))
     lines = console.file.getvalue().splitlines()
     assert {cell_len(line) for line in lines} == {90}
     inside = [line[2:-2].rstrip() for line in lines[1:-1]]

@@ -7,8 +7,9 @@ from rich.cells import cell_len
 from rich.console import Console
 from sample_traces import SAMPLES, crash_while_sending, election, jugs, three_phase_commit
 from script import Script
+from testkit.terminal_text import to_text
 
-from everyway.counterexamples.terminal import to_terminal, to_text
+from everyway.counterexamples.terminal import TerminalDiagram
 
 EVERY_SAMPLE = pytest.mark.parametrize("name", SAMPLES)
 
@@ -138,6 +139,6 @@ def test_a_system_without_nodes_is_a_list_of_changes():
 
 def test_colours_where_the_terminal_has_them():
     console = Console(width=80, file=io.StringIO(), force_terminal=True, color_system="standard")
-    console.print(to_terminal(three_phase_commit()))
+    console.print(TerminalDiagram(three_phase_commit()))
     out = console.file.getvalue()
     assert "\x1b[" in out

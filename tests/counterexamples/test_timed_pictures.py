@@ -18,13 +18,13 @@ from testkit.racing_designs import (
     two_lead,
 )
 from testkit.svg_boxes import words_of
+from testkit.terminal_text import to_text
 
 from everyway import Timing, check, eventually
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.mermaid import to_mermaid
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.drawing.time_rules import RULE_HEIGHT
-from everyway.counterexamples.terminal import to_text
 
 CHECKS = {
     "lease": (LEASE, stale_lease, {"partitions": 1}),

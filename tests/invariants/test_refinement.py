@@ -9,10 +9,10 @@ from attrs import evolve, frozen
 from hypothesis import strategies as st
 from testkit.marks import slow_except
 from testkit.random_cases import tried
+from testkit.terminal_text import to_text
 
 from everyway import Faults, ModelError, Outcome, check
 from everyway.counterexamples.drawing.svg import to_svg
-from everyway.counterexamples.terminal import to_text
 from everyway.explorer import Exploration
 from everyway.invariants.machinery.refinement import implements
 from everyway.models import gray_lamport, three_phase_commit, two_phase_commit

@@ -6,6 +6,7 @@ from functools import cache
 import pytest
 from attrs import frozen
 from reducible_systems import compare
+from testkit.terminal_text import to_text
 
 from everyway import (
     Faults,
@@ -31,7 +32,6 @@ from everyway.api.frontier import survival
 from everyway.api.schedules import replay_schedule, spell, unknown_name
 from everyway.api.views.run_page import run_page
 from everyway.counterexamples.drawing.render import save
-from everyway.counterexamples.terminal import to_text
 from everyway.explorer.check import as_system
 from everyway.explorer.engines.dead_messages import applicability as dead_messages
 from everyway.explorer.engines.decision_diagrams import search as diagrams
