@@ -6,7 +6,6 @@ import html
 import logging
 import re
 import struct
-import tempfile
 import zlib
 from collections.abc import Sequence
 from pathlib import Path
@@ -43,31 +42,7 @@ def needs_system_fonts(svg: str) -> bool:
             "Install a font for this script, such as Noto Sans, or save as .svg.",
             " ".join(missing[:_MAX_LISTED_CHARACTERS]) + (" …" if missing[_MAX_LISTED_CHARACTERS:] else ""),
         )
-    elif foreign and _has_boxes(in_bundled_font(svg)):
-        logging.getLogger("everyway").warning(
-            "warning: a line needs several fonts that cannot be combined, so the picture shows boxes. Save it as .svg."
-        )
     return bool(foreign)
-
-
-def _has_boxes(svg: str) -> bool:
-    """Return whether a picture has a box: then it changes if the bundled font's box is made invisible.
-
-    resvg gives up on fallback fonts if they shape a line into different numbers of glyphs, as with a ligature.
-    """
-    with tempfile.TemporaryDirectory() as folder:
-        for font in FONT_FOLDER.glob("*.ttf"):
-            Path(folder, font.name).write_bytes(_with_invisible_box(font.read_bytes()))
-        without_boxes = rasterize(svg, 1, system_fonts=True, font_folder=Path(folder))
-    return without_boxes != rasterize(svg, 1, system_fonts=True)
-
-
-def _with_invisible_box(font: bytes) -> bytes:
-    """Return a TrueType font whose first glyph, which stands for missing characters, is empty."""
-    _tag, _checksum, start = struct.unpack_from(">4sII", font, font.index(b"loca"))
-    # This table has the offset of each glyph, in two bytes for fonts as small as the bundled ones.
-    second_offset = font[start + 2 : start + 4]
-    return font[:start] + second_offset + font[start + 2 :]
 
 
 def _missing_characters(characters: Sequence[str], *, system_fonts: bool) -> list[str]:
@@ -102,7 +77,7 @@ def _scanlines(png: bytes) -> bytes:
     return zlib.decompress(data)
 
 
-def rasterize(svg: str, scale: float, *, system_fonts: bool, font_folder: Path = FONT_FOLDER) -> bytes:
+def rasterize(svg: str, scale: float, *, system_fonts: bool) -> bytes:
     """Return an SVG document as PNG."""
     import resvg_py
 
@@ -111,7 +86,7 @@ def rasterize(svg: str, scale: float, *, system_fonts: bool, font_folder: Path =
         zoom=scale,
         dpi=96,
         skip_system_fonts=not system_fonts,
-        font_dirs=[str(font_folder)],
+        font_dirs=[str(FONT_FOLDER)],
         font_family=_FAMILY,
         sans_serif_family=_FAMILY,
         serif_family=_FAMILY,

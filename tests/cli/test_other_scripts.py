@@ -53,15 +53,6 @@ def test_the_symbols_of_pictures_need_no_other_font(caplog):
     assert caplog.messages == []
 
 
-@pytest.mark.parametrize("word", ["paid", "confirmed"])
-def test_a_png_warns_exactly_if_a_line_in_several_fonts_has_boxes(caplog, word):
-    png_of("𝒜")
-    if caplog.text:
-        pytest.skip("no installed font has mathematical letters")
-    has_boxes = png_of(f"שרת {word} 𝒜") == png_of(f"תור {word} 𝒜")
-    assert has_boxes == ("shows boxes" in caplog.text)
-
-
 @pytest.mark.parametrize("escaped", [canvas.escaped, digraph.escaped])
 def test_an_arrow_keeps_right_to_left_values_in_order(escaped):
     assert escaped("ממתין → שולם") == "ממתין \N{LEFT-TO-RIGHT MARK}→ שולם"
