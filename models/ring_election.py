@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from enum import Enum
-from itertools import permutations
 from typing import Any, ClassVar
 
 from attrs import evolve, frozen
@@ -239,11 +238,6 @@ class RingElection(Protocol):
             all_know,
             all_know_at_last,
         ]
-
-
-def arrangements(count: int) -> list[str]:
-    """Return every arrangement of the numbers 1 to ``count`` on a ring, up to rotation."""
-    return ["-".join(map(str, (count, *rest))) for rest in permutations(range(1, count))]
 
 
 # Variants. Each changes one thing in the protocol above.

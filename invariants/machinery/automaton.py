@@ -7,8 +7,6 @@ next state on. There is one acceptance set per "until".
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from attrs import frozen
 
 from .property import Property
@@ -28,11 +26,6 @@ class AutomatonState:
     successors: frozenset[int]
     accepting: frozenset[int]
     """Indices of the acceptance sets that contain the state."""
-
-    def allows(self, true: Iterable[int]) -> bool:
-        """Return whether the automaton can be in this state when exactly these atoms are true."""
-        letter = frozenset(true)
-        return self.required <= letter and not self.forbidden & letter
 
 
 @frozen

@@ -18,6 +18,11 @@ from everyway.invariants.machinery.temporal import (
 )
 
 
+def allows(state, true):
+    """Return whether the automaton can be in a state when exactly these atoms are true."""
+    return state.required.issubset(true) and state.forbidden.isdisjoint(true)
+
+
 def accepts(automaton, word, loop):
     """Search all pairs of a position and a state for an accepting cycle, by brute force."""
     positions = range(len(word))
@@ -27,7 +32,7 @@ def accepts(automaton, word, loop):
         (k, q): [
             (after[k], r)
             for r in automaton.states[q].successors
-            if automaton.states[r].allows(true[after[k]])
+            if allows(automaton.states[r], true[after[k]])
         ]
         for k in positions
         for q in range(len(automaton.states))
@@ -42,7 +47,7 @@ def accepts(automaton, word, loop):
                 waiting += places[place]
         return seen
 
-    starts = [(0, q) for q in automaton.starts if automaton.states[q].allows(true[0])]
+    starts = [(0, q) for q in automaton.starts if allows(automaton.states[q], true[0])]
     for place in reach(starts):
         ahead = reach(places[place])
         if place not in ahead:

@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 from fractions import Fraction
+from itertools import permutations
 
 import pytest
 from explored import states
 
 from everyway import UsageError, check, possible
 from everyway.models import ring_election
-from everyway.models.ring_election import RingElection, State, arrangements
+from everyway.models.ring_election import RingElection, State
 from everyway.testing import assert_holds, assert_violated
 
 
 @pytest.mark.slow
+def arrangements(count):
+    """Return every arrangement of the numbers 1 to ``count`` on a ring, up to rotation."""
+    return ["-".join(map(str, (count, *rest))) for rest in permutations(range(1, count))]
+
+
 @pytest.mark.parametrize("arrangement", arrangements(4))
 def test_the_greatest_number_wins_in_every_arrangement(arrangement):
     assert_holds(RingElection(arrangement=arrangement))

@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from everyway import Outcome, check, possible
+from everyway import Outcome, always, check, possible
 from everyway.models import split_brain
 from everyway.models.split_brain import AnonymousElection, Election, SplitBrain, Stand, Voter, leaders
 from everyway.testing import NoticeWarning, assert_holds, assert_violated
@@ -12,6 +12,17 @@ from everyway.testing import NoticeWarning, assert_holds, assert_violated
 VARIANTS = SplitBrain.variants()
 NOT_SMALLER, TIE_BREAK = VARIANTS["as-noted"], VARIANTS["tie-break"]
 NO_RULE, SUICIDE = VARIANTS["no-rule"], VARIANTS["suicide"]
+
+
+def one_committing_piece(needed, *, name):
+    """Return the promise that at most one side can commit, given the write quorum for a number of nodes."""
+
+    def one_piece(world):
+        able = split_brain.committers(world, needed(len(world.nodes(split_brain.Member))))
+        pieces = split_brain.wiring(world).pieces
+        return len({piece for piece in pieces for leader in able if leader.id in piece}) <= 1
+
+    return always(one_piece, name=name)
 
 
 def test_only_a_majority_keeps_serving():
@@ -140,7 +151,7 @@ def test_split_one_committer(model):
 @pytest.mark.parametrize(("model", "length"), [(NOT_SMALLER, 5), (NO_RULE, 3)])
 def test_without_the_majority_rule_two_sides_commit_unless_writes_need_a_majority(model, length):
     assert_violated(model(heal=False), split_brain.one_committer, length=length)
-    majority = split_brain.one_committing_piece(lambda count: count // 2 + 1, name="majority")
+    majority = one_committing_piece(lambda count: count // 2 + 1, name="majority")
     assert_holds(model(heal=False), majority)
 
 
@@ -150,7 +161,7 @@ def test_notifications_that_stay_in_flight_excuse_nothing():
 
 
 def test_half_quorums_let_two_sides_commit():
-    half = split_brain.one_committing_piece(lambda count: count // 2, name="half")
+    half = one_committing_piece(lambda count: count // 2, name="half")
     assert_violated(NO_RULE(members=4), half, length=2)
     assert_violated(NOT_SMALLER(members=4), half, length=2)
     assert_holds(SplitBrain(members=4), half)
