@@ -114,8 +114,6 @@ class Route(NamedTuple):
     """0 is the track next to the lifeline."""
     label: str = ""
     """The text on the arrow."""
-    shared_prefix: str = ""
-    """The longest prefix that its label shares with another message's. A long label loses this part first."""
     fate: str = ""
     """If it never reached its receiver: the word for that, such as "lost"."""
 
@@ -427,7 +425,7 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
             words += f" {route.fate}"
         elif route.message.copy_of is not None:
             words += " (duplicate)"
-        yield route._replace(label=words, shared_prefix=shared_prefix)
+        yield route._replace(label=words)
 
 
 def _shared_prefixes(labels: set[str]) -> dict[str, str]:

@@ -21,10 +21,10 @@ def test_each_label_gets_its_longest_shared_prefix_in_one_comparison():
         routes = random_routes(100)
     assert compared.call_count < 100
     labels = {route.message.label for route in routes}
-    for route in routes:
-        label = route.message.label
+    shared = layout._shared_prefixes(labels)
+    for label in labels:
         prefixes = [layout.common_prefix(label, other) for other in labels - {label}]
-        assert route.shared_prefix == max(prefixes, key=len)
+        assert shared[label] == max(prefixes, key=len)
 
 
 def test_routes_share_as_few_tracks_as_possible_without_overlap():

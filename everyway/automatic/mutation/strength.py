@@ -80,11 +80,6 @@ class MutantResult:
     difference: Difference | None = None
     """For an undetected mutant, how it differs from the original; None if no difference was found."""
 
-    @property
-    def is_mistake(self) -> bool:
-        """Whether the change was seen to affect the behaviour."""
-        return bool(self.noticed_by) or self.difference is not None
-
 
 @frozen
 class Strength:
