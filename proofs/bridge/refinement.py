@@ -7,7 +7,7 @@ specifications that are transition systems, see ``everyway.invariants.machinery.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import Any
 
@@ -153,16 +153,11 @@ def refines(bridge: Bridge | Abstraction) -> Property:
     return Property(NAME, PropertyKind.EVERY_STEP, refinement.of_step, promise, refines=refinement)
 
 
-def keeps(bridge: Bridge | Abstraction, conjuncts: Iterable[Conjunct] | None = None) -> tuple[Property, ...]:
-    """Return one invariant for each conjunct: it holds in the structure of every reachable state.
-
-    Args:
-        bridge: maps states to structures.
-        conjuncts: the formulas to check; by default the theory's lemmas and goals.
-    """
+def keeps(bridge: Bridge | Abstraction) -> tuple[Property, ...]:
+    """Return one invariant for each lemma and goal: it holds in the structure of every reachable state."""
     abstraction = bridge if isinstance(bridge, Abstraction) else Abstraction(bridge)
     specification = abstraction.specification
-    listed = (*specification.lemmas, *specification.goals) if conjuncts is None else conjuncts
+    listed = (*specification.lemmas, *specification.goals)
     goals = {one.name for one in specification.goals} - {one.name for one in specification.lemmas}
     return tuple(
         _kept(abstraction, one, "goal" if one.name in goals else "lemma")
