@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import chain
 from typing import Any
 
 from attrs import define, evolve, field
@@ -28,6 +29,7 @@ from everyway.proofs.language.structure import Structure, after
 from everyway.proofs.language.syntax import Sort
 from everyway.proofs.language.theory import symbols
 from everyway.proofs.solver import Answer, SolverLimits, check, new_solver
+from everyway.support.components import reachable_from
 
 from .invariant import Dropped, Invariant, Stage
 from .template import Clause, ClauseSpace, Examples, Template
@@ -339,7 +341,7 @@ class _Search:
     def _goals(self) -> tuple[dict[str, Outcome], tuple[Conjunct, ...]]:
         """Return which goals follow from the kept candidates, and the candidates that their proofs need."""
         found: dict[str, Outcome] = {}
-        needed: dict[Key, None] = {}
+        needed: set[Key] = set()
         for goal in self.specification.goals:
             negated = self.z3.Not(self.translation.formula(goal.formula))
             reply = self.consequences.ask(negated)
@@ -349,13 +351,8 @@ class _Search:
                 Answer.UNKNOWN: Outcome.UNKNOWN,
             }[reply.answer]
             if reply.answer is Answer.UNSAT:
-                needed |= dict.fromkeys(self.core(reply))
-        waiting = list(needed)
-        while waiting:
-            for premises in self.kept[waiting.pop()].premises.values():
-                more = [key for key in sorted(premises, key=str) if key not in needed]
-                needed |= dict.fromkeys(more)
-                waiting += more
+                needed.update(self.core(reply))
+        needed = reachable_from(needed, lambda key: chain.from_iterable(self.kept[key].premises.values()))
         return found, tuple(one.conjunct for key, one in self.kept.items() if key in needed)
 
     # z3.
