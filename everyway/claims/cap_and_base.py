@@ -243,7 +243,7 @@ CAP = (
         "cap.deadline",
         "In a long partition, an AP store answers in bounded time, and a CP store does not.",
         Ruling.TRUE,
-        "Both wait 1 s for their peers, and so survive a shorter partition. Then AP answers, and CP refuses.",
+        "Both wait 1 s for their peers. Then AP answers, and CP refuses.",
         (
             holds(cap_register.TimedAp(), cap_register.answered_in_time, partitions=1),
             violated(cap_register.TimedCp(), cap_register.answered_in_time, partitions=1),
