@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from functools import lru_cache
 from pathlib import Path
 from types import FunctionType
@@ -12,13 +12,20 @@ from everyway.inspection.source import source_of
 from everyway.language.finding import Basis, Finding
 from everyway.language.purity.dropped_steps import own_nodes
 
+from .assumptions import SLIP
+
 INEFFECTIVE_CODE = "ineffective-code"
 
 
 def find_ineffective_code(
-    of_model: Collection[FunctionType], of_promises: Collection[FunctionType]
+    of_model: Collection[FunctionType],
+    of_promises: Collection[FunctionType],
+    promises_using: Callable[[FunctionType], Collection[str]],
 ) -> list[Finding]:
-    """Return a notice for each replaced definition, unused calculation, and loop of a promise that cannot repeat."""
+    """Return a notice for each replaced definition, unused calculation, and loop of a promise that cannot repeat.
+
+    In the own code of a promise that is a slip, because the promise does not test what it was meant to.
+    """
     found = []
     for function in dict.fromkeys([*of_model, *of_promises]):
         source = source_of(function.__code__)
@@ -28,11 +35,11 @@ def find_ineffective_code(
         if not isinstance(definition, ast.FunctionDef):
             continue
         for line, text in _slips_in(definition, source.tree, is_promise=function in of_promises):
-            found.append(
-                Finding(
-                    INEFFECTIVE_CODE, f"{Path(source.name).name}, line {line}: {text}", rests_on=Basis.SOURCE
-                )
-            )
+            text = f"{Path(source.name).name}, line {line}: {text}"
+            if promises := promises_using(function):
+                found.append(Finding(SLIP, text, rests_on=Basis.SOURCE, promises=promises))
+            else:
+                found.append(Finding(INEFFECTIVE_CODE, text, rests_on=Basis.SOURCE))
     return list(dict.fromkeys(found))
 
 
