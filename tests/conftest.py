@@ -71,6 +71,20 @@ def without_reduced_search(monkeypatch):
     )
 
 
+@pytest.fixture(scope="session")
+def installed_postgres():
+    """Skip the test if PostgreSQL is not installed; a server that fails to start is an error."""
+    from everyway import UsageError
+    from everyway.code.databases.postgres.server import own_server
+
+    try:
+        own_server()
+    except UsageError as error:
+        if "PostgreSQL is not installed" not in str(error):
+            raise
+        pytest.skip(str(error))
+
+
 @pytest.fixture(autouse=True, scope="session")
 def results_are_no_conditions():
     """Fail if everyway's own code tests the truth of a result, which is no test for None."""

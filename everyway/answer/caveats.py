@@ -162,7 +162,11 @@ def _fairness_rules(check: Check) -> Iterator[Finding]:
         else:
             text = f"{steps} are not delayed forever"
         term = f"{strength.value} fairness"
-        yield assumption(f"{strength.value}-fairness", f"{text} ({term})", summary=f"{term} of {steps}")
+        yield assumption(
+            "strong-fairness" if strength is Strength.STRONG else "weak-fairness",
+            f"{text} ({term})",
+            summary=f"{term} of {steps}",
+        )
     delays_timeouts = isinstance(system, System) and system.has_optional_steps_and_late_timeouts
     for remark in fairness_remarks(system):
         yield assumption("steps-optional" if delays_timeouts else "fairness-changed", remark)

@@ -1,4 +1,4 @@
-"""Reads the codes of all findings from the source of the core."""
+"""Reads the codes of all findings from the source."""
 
 import ast
 from functools import cache
@@ -6,20 +6,81 @@ from importlib import import_module
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-FOLDERS = ("language", "invariants", "explorer", "counterexamples", "everyway/api", "everyway/automatic")
+CORE = ("language", "invariants", "explorer", "counterexamples", "everyway/api", "everyway/automatic")
+EVERYWHERE = ("everyway", "language", "invariants", "explorer", "counterexamples", "models", "proofs")
 
 
 @cache
-def finding_codes():
-    """Return for each code whether it is that of an assumption."""
+def finding_codes(folders=CORE):
+    """Return for each code whether it is that of an assumption.
+
+    A code is a literal, a module's constant, or a choice of those. It is passed to ``Finding``, or to a function that
+    passes its parameter on. Any other expression raises ``NameError``.
+    """
+    sources = {path: path.read_text(encoding="utf-8") for folder in folders for path in _files_in(folder)}
     codes = {}
-    for path in (path for folder in FOLDERS for path in (ROOT / folder).rglob("*.py")):
-        source = path.read_text(encoding="utf-8")
+    for path, source in sources.items():
         if "Finding(" not in source:
             continue
-        name = ".".join(path.relative_to(ROOT).with_suffix("").parts).removeprefix("everyway.")
-        for node in ast.walk(ast.parse(source)):
-            if isinstance(node, ast.Call) and ast.unparse(node.func) == "Finding" and node.args:
-                code = eval(ast.unparse(node.args[0]), vars(import_module(f"everyway.{name}")))
-                codes[code] = any(keyword.arg == "is_assumption" for keyword in node.keywords)
+        functions = [node for node in ast.walk(_parse(source)) if isinstance(node, ast.FunctionDef)]
+        for call in _calls_of("Finding", source):
+            code = _argument(call, 0, "code")
+            if code is None:  # a stored finding is read
+                continue
+            is_assumption = any(keyword.arg == "is_assumption" for keyword in call.keywords)
+            wrapper = next((one for one in functions if _is_parameter(code, one)), None)
+            uses = [(path, code)] if wrapper is None else _arguments_for(code.id, wrapper, path, sources)
+            codes |= {code: is_assumption for file, expression in uses for code in _values(expression, file)}
     return codes
+
+
+def _files_in(folder):
+    return sorted((ROOT / folder).rglob("*.py"))
+
+
+@cache
+def _parse(source):
+    return ast.parse(source)
+
+
+def _calls_of(name, source, *, is_method=False):
+    if f"{name}(" not in source:
+        return []
+    calls = (node for node in ast.walk(_parse(source)) if isinstance(node, ast.Call))
+    return [call for call in calls if getattr(call.func, "attr" if is_method else "id", None) == name]
+
+
+def _argument(call, position, name):
+    if position < len(call.args):
+        return call.args[position]
+    return next((keyword.value for keyword in call.keywords if keyword.arg == name), None)
+
+
+def _is_parameter(expression, function):
+    is_inside = function.lineno <= expression.lineno <= function.end_lineno
+    return is_inside and ast.unparse(expression) in [parameter.arg for parameter in function.args.args]
+
+
+def _arguments_for(parameter, function, home, sources):
+    """Yield the file and the expression of each value of a parameter, in all calls of a function.
+
+    A private function is called in its own file, and a method in its own package.
+    """
+    names = [one.arg for one in function.args.args if one.arg != "self"]
+    is_method = len(names) < len(function.args.args)
+    defaults = dict(zip(reversed(names), reversed(function.args.defaults), strict=False))
+    package = ROOT / home.relative_to(ROOT).parts[0]
+    callers = [path for path in sources if path.is_relative_to(package) or not is_method]
+    for path in [home] if function.name.startswith("_") else callers:
+        for call in _calls_of(function.name, sources[path], is_method=is_method):
+            given = _argument(call, names.index(parameter), parameter)
+            yield (home, defaults[parameter]) if given is None else (path, given)
+
+
+def _values(expression, path):
+    if isinstance(expression, ast.IfExp):
+        return [*_values(expression.body, path), *_values(expression.orelse, path)]
+    if isinstance(expression, ast.Constant):
+        return [expression.value]
+    name = ".".join(path.relative_to(ROOT).with_suffix("").parts).removeprefix("everyway.")
+    return [eval(ast.unparse(expression), vars(import_module(f"everyway.{name}")))]
