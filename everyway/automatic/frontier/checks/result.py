@@ -15,7 +15,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import Decision
 from everyway.explorer.engine import Explored
 from everyway.explorer.growth.parts import GrowingPart, Growth
-from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED, constraint_assumptions
+from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED, constraint_assumptions, notices
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.verdict import Outcome, Path, UndecidedBy, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -194,6 +194,7 @@ class CheckResult:
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         findings = audited.findings if audited.is_finished else ()
         findings += constraint_assumptions(check.system, decision.verdicts)
+        findings += notices(sorted(decision.applied_rules, key=str))
         result = cls(
             states=search.statistics.states,
             is_complete=search.is_complete,

@@ -28,7 +28,7 @@ def needs_excused_effects(evidence: Evidence, name: str, verdict: Verdict) -> bo
     """Return whether an outage gives the run of a verdict more losses or suspicions than the promise assumes."""
     path = (verdict.unconfirmed.verdict if verdict.unconfirmed else verdict).path
     assumptions = fault_assumptions(evidence.check.system)
-    actions = [visit.action for visit in path[1:]] if path and assumptions else []
+    actions = [visit.action for visit in path if visit.action] if path and assumptions else []
     has_effects = any(action.by_outage for action in actions)
     return has_effects and not all(one.allows_outage_effects(name, actions) for one in assumptions)
 
