@@ -9,9 +9,9 @@ from attrs import evolve, fields, frozen
 from everyway.inspection.attributes import per_class
 
 from .action import Action, Kind
+from .declaration import Watchable
 from .message import NodeId
 from .node import Node, Process
-from .watchable import Watchable
 from .workers import view
 
 

@@ -47,9 +47,9 @@ from everyway.inspection.references import (
     read_cell,
     references_of,
 )
+from everyway.language.declaration import Watchable
 from everyway.language.model import Model
 from everyway.language.node import Node
-from everyway.language.watchable import Watchable
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated, truncate
 

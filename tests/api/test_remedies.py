@@ -111,9 +111,9 @@ def test_no_timeout_outlasts_an_unlimited_outage():
     )
 
 
-def test_the_length_of_a_partition_is_qualified_if_dropped_messages_break_it():
+def test_the_length_of_a_partition_allows_for_the_heartbeats_that_it_drops():
     [remedy] = remedied(HEARTBEAT, two_lead, partitions=1).remedies
-    assert remedy.text == "Holds if partitions last at most 3.9 s, unless an outage drops messages."
+    assert remedy.text == "Holds if partitions last at most 2.9 s."
 
 
 @frozen
@@ -296,7 +296,7 @@ class Failover(Protocol):
     [
         ("60s", "Holds with take_over from 5.1 to 10.2 s (now 5 s)."),
         ("8s", "Holds with take_over from 5.1 to 7.9 s (now 5 s)."),
-        ("5.15s", "Holds with take_over of 5.1 s (now 5 s)."),
+        ("5.15s", "Holds with take_over of exactly 5.1 s (now 5 s)."),
     ],
 )
 def test_a_range_ends_before_it_breaks_another_promise(deadline, text):
@@ -317,10 +317,10 @@ def test_no_remedy_lets_the_backup_depose_a_healthy_primary():
 
 def test_a_length_keeps_and_states_its_declared_minimum():
     [remedy] = remedied(
-        PAYMENT, charged_once, crashes=1, timing=Timing(lasting={"crashes": "2..30h"})
+        HEARTBEAT, two_lead, partitions=1, timing=Timing(lasting={"partitions": "1..86400s"})
     ).remedies
-    assert remedy.text == "Holds if crashes last 2 to 23 h."
-    assert (remedy.as_json()["at_least"], remedy.as_json()["at_most"]) == (2 * 3600, 23 * 3600)
+    assert remedy.text == "Holds if partitions last 1 to 2.9 s."
+    assert (remedy.as_json()["at_least"], remedy.as_json()["at_most"]) == (1, 2.9)
 
 
 def test_a_message_gets_no_new_delay_after_a_heal():

@@ -209,10 +209,10 @@ def test_reductions_keep_the_border_of_a_deadline(everyway, limit, exit_code):
     assert everyway("check", TICKS, "--limit", limit, "--reduce", "--delay", "any").exit_code == exit_code
 
 
-def test_the_sample_of_faults_finds_a_missed_deadline(everyway):
+def test_a_parameter_does_not_turn_off_the_fault_that_misses_a_deadline(everyway):
     result = everyway("check", BEATS, "--limit", "3s")
-    assert result.exit_code == 0
-    assert "! soon: violated by 1 crash" in text(result)
+    assert result.exit_code == 1
+    assert "Bug found" in text(result)
 
 
 FAST_TICKS = """
@@ -276,7 +276,7 @@ def test_timing_solves_for_a_length_and_beside_a_deadline_or_a_backoff(everyway,
     [
         (f"{TICKS} --crashes 0", "done", 'after="1s"', 'after="999ms"'),
         (f"{RENEWAL} --crashes 1 --lasting crashes=104s", "exits", 'after="107s"', 'after="131s"'),
-        (f"{RENEWAL} --cuts 1 --lasting cuts=100..107s", "exits", 'after="107s"', 'after="108s"'),
+        (f"{RENEWAL} --cuts 1 --lasting cuts=100..107s", "exits", 'after="107s"', 'after="160s"'),
         (f"{BEATS} --limit 9s --crashes 1:B --lasting crashes=6..7s", "soon", 'after="2s"', 'after="500ms"'),
     ],
     ids=["deadline", "crash", "cut", "deadline and crash"],

@@ -27,7 +27,7 @@ def test_a_counterexample_has_a_time_axis(everyway, tmp_path: Path) -> None:
 
 
 def test_where_it_holds_the_report_says_that_zones_decided_it(everyway) -> None:
-    result = everyway(*LATE_NO, "--timeout-of", "participant=30ms", "-v")
+    result = everyway(*LATE_NO, "--timeout-of", "participant=30ms", "--crashes", 0, "-v")
     assert result.exit_code == 0
     assert "agreement: holds in all 820 zones" in result.stdout
     assert "820 zones of 231 states" in result.stdout
@@ -35,9 +35,8 @@ def test_where_it_holds_the_report_says_that_zones_decided_it(everyway) -> None:
 
 
 def test_promises_that_zones_do_not_decide_stay_unknown(everyway) -> None:
-    result = everyway(
-        "check", "3pc", "--variant", "as-noted", "--delay", "1..10ms", "--timeout-of", "participant=30ms"
-    )
+    timing = ["--delay", "1..10ms", "--timeout-of", "participant=30ms"]
+    result = everyway("check", "3pc", "--variant", "as-noted", *timing, "--crashes", 0)
     assert result.exit_code == 3
     assert "non-blocking: undecided: time bounds decide progress only if the timers" in result.stdout
 
@@ -89,7 +88,10 @@ def test_times_are_in_the_json(everyway) -> None:
         (["--delay", "1ms", "--network", "set"], "time bounds are for bag and fifo networks"),
         (["--delay", "1ms", "--search", "dfs"], "under time bounds the search is breadth-first"),
         (["--delay", "1ms", "--engine", "reference"], "time bounds have their own engine"),
-        (["--delay", "1ms", "--checkpoint", "kept"], "checkpoints are for checks without time bounds"),
+        (
+            ["--delay", "1ms", "--crashes", "0", "--checkpoint", "kept"],
+            "checkpoints are for checks without time bounds",
+        ),
         (["--delay", "1ns..999999999s", "--timeout-of", "C=0.5ns"], "these times are too far apart"),
     ],
 )

@@ -106,7 +106,6 @@ def test_a_checkpoint_of_release_0_2_continues_where_it_stopped(everyway, stored
     ("name", "model", "words"),
     [
         ("2pc", [], "2pc --crashes 1"),
-        ("symmetric", [], "2pc --participants 3 --partitions 1 --losses 1"),
         ("shared", [], "job-table --jobs 4"),
         ("counters", ["counters.py"], "counters.py"),
     ],
@@ -122,7 +121,6 @@ def test_a_checkpoint_of_release_0_3_continues(everyway, stored, name, model, wo
     [
         ("2pc", [], "2pc --crashes 1"),
         ("unlimited", [], "2pc --participants 1 --losses any --crashes any"),
-        ("symmetric", [], "2pc --participants 3 --partitions 1 --losses 1"),
         ("shared", [], "job-table --jobs 4"),
         ("counters", ["counters.py"], "counters.py"),
     ],
@@ -137,6 +135,15 @@ def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, na
     assert result(report) == result(fresh)
 
 
+@pytest.mark.parametrize("release", since("0.3"))
+@pytest.mark.usefixtures("without_explanations")
+def test_a_checkpoint_with_a_partition_begins_again_because_it_lacks_the_drops(everyway, stored, release):
+    report = run(everyway, "resume", stored(f"{release}/symmetric"))
+    assert "a partition or a cut lost no message" in report["statistics"]["checkpoint_error"]
+    words = "2pc --participants 3 --partitions 1 --losses 1"
+    assert result(report) == result(run_fresh(everyway, *words.split()))
+
+
 @pytest.mark.parametrize("release", [one for one in since("0.3") if one not in since("0.13")])
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_of_3pc_with_restarts_begins_again_because_nodes_now_ask_again(
@@ -146,7 +153,7 @@ def test_a_checkpoint_of_3pc_with_restarts_begins_again_because_nodes_now_ask_ag
     assert "cannot be continued" in report["statistics"]["checkpoint_error"]
     faults = "--partitions 1 --heals 1" if release == "0.3" else "--cuts 1 --wipes 1"
     words = f"3pc --participants 1 --crashes 1 --restarts 1 {faults}"
-    is_staggered = release not in since("0.8")
+    is_staggered = release != "0.3" and release not in since("0.8")  # 0.3 did not store the default
     fresh = run_as_released(everyway, words) if is_staggered else run_fresh(everyway, *words.split())
     assert result(report) == result(fresh)
 
@@ -337,8 +344,9 @@ def test_a_journal_keeps_the_results_in_which_a_switch_has_its_default(stored):
     levels = [key["levels"] for key in stored_keys(folder)]
     assert {level[0] for level in levels} == {0, 1}
     _, problem = recalled(folder, Check.of(find_target("switch.py")))
-    assert problem == ""
-    assert [key["levels"] for key in stored_keys(folder)] == [level[1:] for level in levels if not level[0]]
+    assert problem.startswith("2 of the results")  # those with a partition
+    kept = [level[1:] for level in levels if not level[0] and not level[-1]]
+    assert [key["levels"] for key in stored_keys(folder)] == kept
 
 
 @pytest.mark.parametrize(

@@ -308,7 +308,11 @@ def test_a_partition_splits_in_every_way():
 def test_nothing_is_delivered_across_a_partition_until_it_heals():
     system = market(partitions=1)
     world = after(system, "A: tell", "partition: A C | B")
-    assert offered(system, world) == ["C receives order from A: take", "the partition heals"]
+    assert offered(system, world) == [
+        "C receives order from A: take",
+        "the partition heals",
+        "the partition drops order from A to B",
+    ]
     assert world.is_partitioned
     assert world.sides == (("A", "C"), ("B",))
     assert not world.can_reach("A", "B")

@@ -165,7 +165,11 @@ def test_faults_and_repairs_that_might_happen_do_not_delay_a_late_timeout():
 def test_a_message_held_up_by_a_partition_does_not_delay_a_late_timeout():
     system = room(faults=Faults(partitions=1), S=Sending(), W=Waiting())
     world = after(system, "S: ping", "partition: S | W")
-    assert offered(system, world) == ["W times out: give up", "the partition heals"]
+    assert offered(system, world) == [
+        "W times out: give up",
+        "the partition heals",
+        "the partition drops ping from S to W",
+    ]
 
 
 def test_a_pending_drop_delays_a_late_timeout():

@@ -28,6 +28,7 @@ from everyway import (
     timeout,
 )
 from everyway.explorer import Exploration
+from everyway.explorer.verdict import Waits
 
 MIN_BOUND = 4
 FAULTS = [{"crashes": 0}, {"losses": 1}, {"crashes": 1, "restarts": 1}, {"duplicates": 1}, {"premature": 1}]
@@ -175,15 +176,20 @@ def _counting_class(base):
     return make_class(base.__name__, fields, (base,), {"become": become}, frozen=True, slots=True)
 
 
+def is_unfollowed(verdict):
+    """Return whether a promise is undecided only because some waits beyond the bound could not be followed."""
+    return (verdict.outcome, verdict.waits, verdict.unconfirmed) == (Outcome.UNKNOWN, Waits.UNFOLLOWED, None)
+
+
 def answer_of(verdict):
-    """Return "pass", "partial", "violated", "stall", "starved" or "undecided". It also reads earlier releases."""
+    """Return "pass", "partial", "violated", "stall", "starved" or "undecided"."""
+    if is_unfollowed(verdict):
+        return "partial"
     if verdict.outcome is Outcome.UNKNOWN:
         return (
             "starved" if "does not fire" in verdict.why else "stall" if verdict.unconfirmed else "undecided"
         )
-    if verdict.outcome is Outcome.VIOLATED:
-        return "violated"
-    return "partial" if getattr(verdict, "is_partial", False) else "pass"
+    return "violated" if verdict.outcome is Outcome.VIOLATED else "pass"
 
 
 def compare_twins(finite, counting, promises, faults, counter="a.unread"):

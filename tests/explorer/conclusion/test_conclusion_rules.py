@@ -12,10 +12,8 @@ from everyway import (
     always,
     choice,
     durable,
-    eventually,
     never,
     possible,
-    recoverable,
 )
 from everyway.explorer import Check
 from everyway.explorer.conclusion import admission
@@ -95,22 +93,6 @@ def test_a_promise_that_was_seen_broken_is_not_called_vacuous(outcome, is_doubte
 
 
 @pytest.mark.parametrize(
-    ("kind", "outcome", "rests_on_boundary", "has_notice"),
-    [
-        (recoverable, HOLDS, True, True),
-        (eventually, HOLDS, True, True),
-        (eventually, VIOLATED, True, True),
-        (eventually, UNKNOWN, True, False),
-        (eventually, HOLDS, False, False),
-        (always, HOLDS, True, True),
-    ],
-)
-def test_progress_that_rests_on_the_boundary_gets_a_notice(kind, outcome, rests_on_boundary, has_notice):
-    verdict = Verdict(kind(is_counted), outcome, rests_on_boundary=rests_on_boundary)
-    assert ("progress-rests-on-boundary" in codes(concluded(verdict).findings)) is has_notice
-
-
-@pytest.mark.parametrize(
     ("kind", "outcome", "other", "is_kept"),
     [
         (possible, VIOLATED, UNUSED_BUDGET, True),
@@ -136,9 +118,10 @@ def test_a_waiting_timeout_is_mentioned_only_beside_missing_behaviour(kind, outc
     ],
 )
 def test_a_named_timeout_that_waited_is_mentioned_only_if_it_never_fired(code, subject, is_kept):
-    wait = Finding(TIMEOUT_WAITED, "", is_assumption=True, subject="expire")
+    wait = Finding(TIMEOUT_WAITED, "", is_assumption=True, role="Client", subject="expire")
     assert (
-        wait in concluded(Verdict(SAFE, HOLDS), [Finding(code, "", subject=subject), wait]).findings
+        wait
+        in concluded(Verdict(SAFE, HOLDS), [Finding(code, "", role="Client", subject=subject), wait]).findings
     ) is is_kept
 
 

@@ -9,6 +9,7 @@ from typer.testing import CliRunner
 
 from everyway import check
 from everyway.cli.program import app
+from everyway.language.finding_kinds import kind_of
 from everyway.testing import assert_holds, assert_proved, assert_survives, load_module
 
 MODEL = """
@@ -102,13 +103,6 @@ MISTAKES = {
     "start-outside-boundary": {"# protocol": "def within_boundary(self, world):\n        return False"},
     "action-never-happened": {MODEL: SHARED},
     "nothing-promised": {"always(safe)": ""},
-    "progress-rests-on-boundary": {
-        "always(safe)": "eventually(lambda world: world['S'].heard, name='safe')"
-        " | eventually(lambda world: world['S'].heard, name='heard')",
-        "# client": "tries: int = durable(0)\n    @choice\n    def count(self):\n"
-        "        return self.become(tries=self.tries + 1)",
-        "# protocol": "def within_boundary(self, world):\n        return world['C'].tries < 3",
-    },
 }
 """For each code, the replacements in the model."""
 TESTED_ELSEWHERE = {
@@ -135,7 +129,6 @@ QUICK_ROUTES = {"check", "plain check", "simulate", "symbolic", "assert_holds"}
 REFUSED = {
     "action-never-happened": {*SOLVERS, "assert_survives"},  # they take only protocols
     "nothing-promised": {*SOLVERS, "assert_holds", "compare"},
-    "progress-rests-on-boundary": {*SOLVERS, "simulate"},  # they decide no liveness
 }
 
 
@@ -189,8 +182,12 @@ def test_a_command_prints_the_notice(tmp_path, code, route):
 
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize(("code", "route"), cases(ASSERTIONS))
-def test_an_assertion_warns_about_the_notice(tmp_path, code, route):
+def test_an_assertion_fails_or_warns_about_the_notice(tmp_path, code, route):
     model = load_module(write_model(tmp_path, MISTAKES[code])).Pair
+    if kind_of(code).withholds_pass:
+        with pytest.raises(AssertionError, match=r"[uU]ndecided|not proved"):
+            ASSERTIONS[route](model)
+        return
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         ASSERTIONS[route](model)

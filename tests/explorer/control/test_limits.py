@@ -217,9 +217,9 @@ def test_stopping_when_all_is_decided_says_so():
     assert report.stopped == "stopped at 8 states, as soon as every property was decided"
 
 
-def test_without_properties_a_truncated_search_is_unknown():
+def test_a_search_without_properties_is_unknown():
     assert check(Counting(), [], limits=Limits(max_states=5)).outcome is Outcome.UNKNOWN
-    assert check(LINE, []).outcome is Outcome.HOLDS
+    assert check(LINE, []).outcome is Outcome.UNKNOWN  # nothing was promised
 
 
 @pytest.mark.slow

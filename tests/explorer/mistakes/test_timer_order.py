@@ -20,7 +20,7 @@ from everyway import (
     on,
     timeout,
 )
-from everyway.explorer.mistakes.timer_order import REMEDY, TIMER_ORDER, select_timer_orders
+from everyway.explorer.mistakes.timer_order import OUTLASTS_LOSSES, REMEDY, TIMER_ORDER, select_timer_orders
 from everyway.language.finding import Finding
 from everyway.testing import AssumptionWarning, CounterexampleFound, assert_holds, assert_survives
 
@@ -28,7 +28,7 @@ ANYTHING = always(lambda world: True, name="anything")
 
 
 def orders(result):
-    return [finding.text for finding in result.findings if finding.code == TIMER_ORDER]
+    return [finding.text for finding in result.findings if finding.code in (TIMER_ORDER, OUTLASTS_LOSSES)]
 
 
 def design(**nodes):
@@ -218,7 +218,7 @@ def test_a_pass_under_losses_names_the_timer_that_outlasts_all_retries(losses, e
 def test_a_passed_assertion_warns_about_it():
     with pytest.warns(AssumptionWarning) as warned:
         assert_holds(ROTATION, never_revoked, losses=1)
-    assert [one.message.finding.text for one in warned if one.message.finding.code == TIMER_ORDER] == [
+    assert [one.message.finding.text for one in warned if one.message.finding.code == OUTLASTS_LOSSES] == [
         GRACE_IS_LONG
     ]
 

@@ -130,8 +130,8 @@ def test_no_fairness_makes_a_choice_meet_a_deadline():
         pytest.param({"timing": Timing("1..10ms")}, "2.01", id="delay"),
         pytest.param({"timing": Timing("1..10ms", drift="1%")}, "2.03", id="delay and drift"),
         pytest.param({"losses": 2}, "6", id="losses"),
-        pytest.param({"cuts": 1, "timing": Timing(lasting={"cuts": "7s"})}, "9", id="cut"),
-        pytest.param({"partitions": 1, "timing": Timing(lasting={"partitions": "7s"})}, "9", id="partition"),
+        pytest.param({"cuts": 1, "timing": Timing(lasting={"cuts": "7s"})}, "10", id="cut"),
+        pytest.param({"partitions": 1, "timing": Timing(lasting={"partitions": "7s"})}, "10", id="partition"),
         pytest.param(  # the pings at 2 to 8 s are dropped, and that at 10 s is lost
             {"crashes": "1:B", "losses": 1, "timing": Timing(lasting={"crashes": "7s"})},
             "12",
@@ -226,6 +226,7 @@ def test_a_partition_with_a_length_does_not_heal_early_at_the_bound(limit, expec
     promise = eventually(lambda world: world["A"].is_done, within=limit, name="soon")
     options = {"timing": Timing(lasting={"partitions": "5..6s"}), "fairness": Fairness(heals="weak")}
     model = model_of(A=Caller(), B=Echo())
+    options["network"] = "at-least-once"  # its messages wait for the heal
     assert result(model, promise, partitions=1, bound={"A.attempt": 2}, **options) == expected
 
 

@@ -330,7 +330,7 @@ class Coordinator(Node):
     [
         ({"losses": 2}, "messages take no time", 8),
         ({"crashes": "1:C", "restarts": 1}, "messages take no time", 7),
-        ({"partitions": 1}, "messages take no time", 22),
+        ({"partitions": 1}, "messages take no time", 32),
         (
             {"losses": 1, "timing": Timing("1..10ms", drift="1%")},
             "delay 1..10 ms, clocks drift by up to 1%",
@@ -338,7 +338,7 @@ class Coordinator(Node):
         ),
     ],
 )
-def test_durations_from_fields_that_never_change_keep_the_title_and_the_zones_of_release_0_15(
+def test_durations_from_fields_that_never_change_add_no_words_to_the_title_and_no_zones(
     options, added_bounds, zones
 ):
     stays_open = always(lambda world: world["C"].is_open)

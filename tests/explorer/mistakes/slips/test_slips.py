@@ -16,7 +16,7 @@ from everyway.cli.program import app
 from everyway.code import client, service
 from everyway.invariants.machinery.property import claim_of
 from everyway.invariants.quantified import every, every_pair
-from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds
+from everyway.testing import CounterexampleFound, assert_holds
 
 
 class Phase(Enum):
@@ -610,11 +610,9 @@ def test_the_functions_get_their_own_code_back():
     assert is_inside.__code__ is code
 
 
-def test_the_assertions_warn_and_fail_if_strict():
-    with pytest.warns(NoticeWarning, match=r"Write Phase.INSIDE"):
-        assert_holds(SlippedLock())
+def test_an_assertion_fails_with_the_correction():
     with pytest.raises(CounterexampleFound, match=r"Write Phase.INSIDE"):
-        assert_holds(SlippedLock(), strict=True)
+        assert_holds(SlippedLock())
 
 
 @pytest.mark.slow

@@ -1,7 +1,7 @@
 """The waits for a goal that leave the bound are searched, and no sample supports a pass."""
 
 import pytest
-from attrs import evolve, frozen
+from attrs import frozen
 
 from everyway import (
     Fairness,
@@ -208,14 +208,14 @@ def test_an_error_further_away_does_not_erase_a_stall():
 
 
 @pytest.mark.parametrize("ticks_on", [False, True])
-def test_a_backlog_that_builds_up_during_the_wait_is_neither_a_stall_nor_a_full_pass(ticks_on):
+def test_a_backlog_that_builds_up_during_the_wait_is_neither_a_stall_nor_a_pass(ticks_on):
     def steps(n, phase):
         if phase == "start":
             return {"submit": (n + 1, phase), "mark": (n, "a" * (n // 8))}
         return {"serve": (n + 1, phase[1:]) if phase else DONE, "tick": ticks_on and (n + 1, phase)}
 
     verdict = check(Steps(steps), ENDS)["ends"]
-    assert (verdict.outcome, verdict.waits) == (Outcome.HOLDS, Waits.UNFOLLOWED)
+    assert (verdict.outcome, verdict.waits) == (Outcome.UNKNOWN, Waits.UNFOLLOWED)
 
 
 @pytest.mark.parametrize(("last", "waits"), [(40, Waits.UNFOLLOWED), (10**6, Waits.GROWING)])
@@ -369,14 +369,11 @@ def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
     allow_bounds_up_to(monkeypatch, 8)
     report = check(Job(), bound="n=4")
     values = as_json(report)
-    assert (values["exit_code"], values["is_complete"]) == (0, False)
-    assert [notice.code for notice in report.notices] == ["progress-rests-on-boundary"]
-    assert check(Job(), bound="n=4", strict=True).outcome is Outcome.VIOLATED
+    assert (values["exit_code"], values["outcome"]) == (3, "unknown")
     with printing_report(report, ReportOptions()):
         pass
     lines = capsys.readouterr().out.splitlines()
-    assert "~ ends: a stall beyond the bound is not ruled out" in lines
-    assert lines[-1].startswith("1 promise partly decided")
+    assert "? ends: a stall beyond the bound is not ruled out" in lines
 
 
 def test_compare_takes_a_partial_pass_for_no_verdict(monkeypatch):
@@ -385,15 +382,11 @@ def test_compare_takes_a_partial_pass_for_no_verdict(monkeypatch):
     assert decide_other("ends", None, system, None, Limits())[0] is Outcome.UNKNOWN
 
 
-def test_the_automatic_search_begins_its_verdict_with_a_partial_pass(monkeypatch, capsys):
+def test_the_automatic_search_leaves_a_wait_that_it_cannot_follow_undecided(monkeypatch, capsys):
     allow_bounds_up_to(monkeypatch, 8)
     found = climb(Job(), bound="n=4", quick=True, max_work=1, workers=1)
-    assert (found.outcome, mark_of(found, found["ends"])[0]) == (Outcome.HOLDS, "~")
-    assert (
-        describe_outcome(found)
-        == 'Partly checked: no bug found while n ≤ 4, but "ends" is undecided beyond the bound.'
-    )
-    assert evolve(found, is_strict=True).outcome is Outcome.VIOLATED
+    assert (found.outcome, mark_of(found, found["ends"])[0]) == (Outcome.UNKNOWN, "?")
+    assert describe_outcome(found).startswith("Undecided")
     with printing_frontier(found, ReportOptions(), ["job.py"]):
         pass
     assert capsys.readouterr().out.count("is not ruled out") == 1

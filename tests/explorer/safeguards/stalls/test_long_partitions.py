@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import evolve, frozen
+from testkit.unread_counters import is_unfollowed
 
 from everyway import (
     Envelope,
@@ -148,7 +149,7 @@ def test_the_run_after_a_long_partition_is_real(heals_first):
 
 def test_a_long_partition_that_cannot_be_followed_allows_no_full_pass(monkeypatch, heals_first):
     monkeypatch.setattr(long_partitions, "REAL_RUN_WORK", 0)
-    assert verdict_on(Retries()).is_partial
+    assert is_unfollowed(verdict_on(Retries()))
 
 
 def test_a_partition_that_need_not_heal_is_not_healed(heals_first):
@@ -198,7 +199,7 @@ def test_a_smaller_bound_without_a_partition_allows_no_full_pass(monkeypatch, he
         lambda _, exits: Followed(Waits.UNFOLLOWED if exits[0]["client"].attempt else Waits.ENDED),
     )
     monkeypatch.setattr(examination, "NARROW_RISE", -1)
-    assert verdict_on(Retries()).is_partial
+    assert is_unfollowed(verdict_on(Retries()))
 
 
 def test_combined_passes_keep_the_narrowest_restriction_on_heals():

@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.unread_counters import is_unfollowed
 
 from everyway import (
     Fairness,
@@ -113,7 +114,7 @@ def test_a_livelock_behind_a_longer_finite_wait_is_shown(monkeypatch, without_lo
         with monkeypatch.context() as without_loops:
             without_loops.setattr(loops.LoopSearch, "find", lambda *_: None)
             without_loops.setattr(fair_runs, "MAX_TRIES", 0)
-            assert verdict_on(Phases(steps)).is_partial
+            assert is_unfollowed(verdict_on(Phases(steps)))
     verdict = verdict_on(Phases(steps))
     assert verdict.why == "no progress in 1,000 repetitions of a fair loop"
     assert verdict.unconfirmed.verdict.path[-1].state[1] == "retrying"
@@ -147,7 +148,7 @@ def test_loops_are_looked_for_after_each_way_out_of_the_bound(only_loops, phases
 
 
 def test_a_loop_that_ends_after_a_thousand_rounds_is_no_stall(only_loops):
-    assert verdict_on(Attempts(1_000), eventually(is_done), bound="n=2").is_partial
+    assert is_unfollowed(verdict_on(Attempts(1_000), eventually(is_done), bound="n=2"))
 
 
 def test_a_search_in_which_all_waits_end_refutes_a_loop(monkeypatch, without_lockouts):
@@ -184,7 +185,7 @@ def test_a_run_that_stops_after_a_loop_is_shown(only_loops):
 
 
 def test_an_error_beyond_the_boundary_ends_a_loop(only_loops):
-    assert verdict_on(Phases(lambda n, phase: {"count": (range(1, 50)[n], phase)})).is_partial
+    assert is_unfollowed(verdict_on(Phases(lambda n, phase: {"count": (range(1, 50)[n], phase)})))
 
 
 @frozen
@@ -230,7 +231,7 @@ def test_a_lockout_in_the_initial_state_has_steps(monkeypatch, kind):
 def test_waits_that_do_not_fit_into_the_memory_limit_allow_no_full_pass(monkeypatch, size):
     monkeypatch.setattr(f"everyway.explorer.safeguards.stalls.goal_waits.{size}", 1 << 40)
     verdict = verdict_on(Attempts(20), eventually(is_done), bound="n=2", memory="100G")
-    assert verdict.is_partial
+    assert is_unfollowed(verdict)
     assert verdict.why == f"{TOO_MANY_WAITS}; that needs more memory"
 
 

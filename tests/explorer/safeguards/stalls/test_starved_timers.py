@@ -170,7 +170,8 @@ TIMING = Timing("1ms", timeouts={"alarm": "9ms", "N0": "2ms"})
 
 
 def test_under_time_bounds_the_boundary_must_outlast_the_timer():
-    assert_undecided(check(Bounded((Metronome(),)), silent, timing=TIMING))
+    [verdict] = check(Bounded((Metronome(),)), silent, timing=TIMING).verdicts
+    assert verdict.why.startswith("a run beyond within_boundary seems to break it")
     assert check(Bounded((Metronome(),), bound=4), silent, timing=TIMING).outcome is Outcome.VIOLATED
 
 
@@ -287,7 +288,7 @@ class Worker(Node):
     """Its timer runs while the count is below ``busy``, modulo the period. It rests at ``last``."""
 
     busy: int
-    period: int = 1_000
+    period: int = 2_000
     last: int = 1_000
     count: int = durable(0)
     gave_up: bool = durable(False)
@@ -317,7 +318,6 @@ PATIENT = always(lambda world: not world["worker"].gave_up, name="patient")
 @pytest.mark.parametrize(
     ("worker", "waits"),
     [
-        pytest.param(Worker(100, last=20), Waits.ENDED, id="fires"),
         pytest.param(Worker(1), Waits.ENDED, id="stops within the bound"),
         pytest.param(Worker(20), Waits.ENDED, id="stops beyond it"),
         pytest.param(Worker(1, period=2), Waits.STARVED, id="goes on and off"),
@@ -331,14 +331,19 @@ def test_a_timer_starves_unless_its_wait_can_end(worker, waits):
     assert len(report.statistics.waiting_timers) == (waits is Waits.STARVED)
 
 
-@pytest.mark.parametrize(("busy", "outcome"), [(1, Outcome.HOLDS), (6, Outcome.UNKNOWN)])
-def test_a_wait_that_cannot_be_followed_gets_no_tick(monkeypatch, busy, outcome):
+def test_a_timer_that_fires_beyond_the_bound_withholds_the_pass_that_it_breaks():
+    verdict = check(Working(Worker(100, last=20)), PATIENT, bound="worker.count=4")["patient"]
+    assert verdict.why == "a run beyond the bound seems to break it; widen that to worker.count ≤ 20"
+
+
+@pytest.mark.parametrize("busy", [1, 6])
+def test_a_wait_that_cannot_be_followed_gets_no_tick(monkeypatch, busy):
     def fail(*_):
         raise OutOfWorkError
 
     monkeypatch.setattr(TableRegion, "set_bound", fail)
     verdict = check(Working(Worker(busy)), PATIENT, bound="worker.count=4")["patient"]
-    assert (verdict.outcome, verdict.waits) == (outcome, Waits.UNFOLLOWED)
+    assert (verdict.outcome, verdict.waits) == (Outcome.UNKNOWN, Waits.UNFOLLOWED)
 
 
 @frozen
