@@ -106,7 +106,8 @@ def caveats_of_check(record: CheckRecord) -> Iterator[Finding]:
         limit = ", as far as the budget allows"
         if faults.restarts and fairness.restarts is Strength.WEAK:
             yield assumption("budgeted-repairs", f"crashed nodes restart{limit}")
-        if (faults.partitions or faults.cuts) and fairness.heals is Strength.WEAK:
+        has_early_heal = any(verdict.early_heal for verdict in record.verdicts)
+        if (faults.partitions or faults.cuts) and fairness.heals is Strength.WEAK and not has_early_heal:
             yield assumption("budgeted-repairs", f"partitions heal{'' if faults.heals is None else limit}")
     yield from record.assumptions
 

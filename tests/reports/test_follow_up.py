@@ -248,7 +248,7 @@ class Beating(Repaired):
 
 def test_a_stall_beside_a_heartbeat_has_one_round_and_shows_the_refusing_guard():
     report = check(Beating(), crashes=0, **BOUND)
-    trace = answer_of(report).run()
+    trace = answer_of(report).leading.trace
     assert (trace.round.first, trace.round.last, trace.all_marked) == (1, 2, [])
     assert trace.summary.startswith("2 steps")
     assert report_in_brief(report, [])["stall"]["conditions"][-1].endswith("self.has_block is true")

@@ -42,8 +42,8 @@ def unfinished():
 @pytest.mark.parametrize(
     ("changes", "code", "beginning"),
     [
-        ({}, 0, "Partly checked: no bug found, but "),
-        ({"is_strict": True}, 1, "With --strict, undecided faults fail the check; "),
+        ({}, 3, "Undecided: no bug found, but "),
+        ({"is_strict": True}, 3, "Undecided: no bug found, but "),
         ({"is_interrupted": True}, 130, "Interrupted: no bug found so far"),
     ],
 )
@@ -99,7 +99,7 @@ def test_a_cell_does_not_hide_the_doubt_of_a_larger_budget():
     [(note, _)] = footnotes(found["chimes"], columns(found), is_verbose=False)
     assert note.startswith("with 2 crashes with restart, some ")
     assert note.endswith("beyond it")
-    assert (exit_code(found), exit_code(evolve(found, is_strict=True))) == (0, 1)
+    assert (exit_code(found), exit_code(evolve(found, is_strict=True))) == (0, 0)
 
 
 @frozen
@@ -179,15 +179,17 @@ def test_a_known_limit_says_whether_it_remains_after_a_restart(kind, printer, cl
         0,
         f'Known limit: 1 crash breaks "printed"; {clause}no unexpected violation was found.',
     )
-    with_open_cell = evolve(found, kinds=(*found.kinds, "wipes"))
+    with_open_cell = evolve(found, kinds=(*found.kinds, "wipes")).with_open_promises()
     assert describe_outcome(with_open_cell) == (
-        'Partly checked: wipes are undecided; known limit: 1 crash breaks "printed"; '
-        f"{clause}no unexpected violation was found."
+        'Undecided: no bug found, but wipes are undecided; known limit: 1 crash breaks "printed"; '
+        f"{clause}".removesuffix("; ")
+        + "."
     )
 
 
 @pytest.mark.parametrize(
-    ("name", "subject"), [("done", 'the failure of "done"'), ("printed " * 12 + "at last", "a failure")]
+    ("name", "subject"),
+    [("done", '1 crash breaks "done"; the failure'), ("printed " * 12 + "at last", "a failure")],
 )
 def test_a_shortened_ending_keeps_the_failed_recovery_and_the_conclusion(name, subject):
     class Office(Protocol):
@@ -201,9 +203,8 @@ def test_a_shortened_ending_keeps_the_failed_recovery_and_the_conclusion(name, s
 
     found = evolve(search(Office()), is_quick=True)
     assert "remains after 1 crash with restart; no unexpected violation was found." in describe_ending(found)
-    assert describe_ending(evolve(found, kinds=(*found.kinds, "wipes"))) == (
-        f"Partly checked: no bug found, but wipes are undecided; known limit: {subject} remains after 1 crash "
-        "with restart. --quick skipped mixed faults."
+    assert describe_ending(evolve(found, kinds=(*found.kinds, "wipes")).with_open_promises()) == (
+        f"Undecided: no bug found, but wipes are undecided; known limit: {subject} remains after 1 crash with restart."
     )
 
 
