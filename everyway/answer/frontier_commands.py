@@ -12,6 +12,7 @@ from everyway.answer.shown_breaks import bugs_to_show
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.frontier import Break, Ending, Frontier
 from everyway.automatic.frontier.space.budgets import only
+from everyway.explorer.check import Check
 from everyway.explorer.engines.timed.zone_search import DECIDED, obstacle_to_progress
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -43,8 +44,9 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
     if may_be_endless or frontier.unconfirmed or (frontier.mistakes and not exceeded):
         return
     if not (exceeded or undecided):
+        bounded = check.with_added_bound(frontier.smallest_bound | check.bound)
         for kind, promises in list(frontier.open_cells.items())[:1]:
-            yield _cell_command(frontier, model, kind, promises)
+            yield _cell_command(bounded, model, kind, promises)
         return
     if exceeded:
         yield command_of(
@@ -83,7 +85,7 @@ def gating_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]:
         yield command_of(frontier.check, model, names, is_automatic=True, options=options)
     others = [one for one in frontier.standings if one.is_open]
     commands = [
-        _cell_command(frontier, model, kind, names)
+        _cell_command(frontier.check, model, kind, names)
         for kind in frontier.kinds
         if kind not in frontier.impossible
         if (names := [one.property.name for one in others if one.most_survived(kind)])
@@ -93,13 +95,13 @@ def gating_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]:
     yield from commands
 
 
-def _cell_command(frontier: Frontier, model: Sequence[str], kind: str, promises: Sequence[str]) -> str:
-    """Return the single check of some promises under one fault of a kind, within the bound of the report."""
-    given = fault_budgets(frontier.check.system)
+def _cell_command(check: Check, model: Sequence[str], kind: str, promises: Sequence[str]) -> str:
+    """Return the single check of some promises under one fault of a kind."""
+    given = fault_budgets(check.system)
     raised = {
         name: evolve(budget, count=budget.count or 1) for name, budget in given if name in only(kind, 1)
     }
-    return command_of(with_faults(frontier.check, evolve(given, **raised)), model, promises)
+    return command_of(with_faults(check, evolve(given, **raised)), model, promises)
 
 
 def _undecided_without_faults(frontier: Frontier) -> list[Property]:

@@ -5,7 +5,7 @@ import re
 import shlex
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 from testkit.planning import keep_stages, set_limits
 from typer.testing import CliRunner
 
@@ -33,6 +33,7 @@ from everyway.automatic.frontier.planning.stages import table
 from everyway.automatic.frontier.results.undecided import why_undecided
 from everyway.cli.program import app
 from everyway.explorer.verdict import UndecidedBy, Verdict, Waits
+from everyway.language.semantics.bound import Bound
 
 MODEL = f"{__file__}:Repairs"
 
@@ -144,6 +145,13 @@ def test_without_a_decided_fault_the_gate_has_no_faults():
         "everyway check m.py --losses 1 -p caused -p repaired"
     ]
     assert list(gating_commands(found, ["m.py"])) == ["everyway check m.py --crashes 0 -p caused -p repaired"]
+
+
+def test_an_open_cell_gets_a_bound_on_which_no_pass_rests():
+    found = climb(Repairs(), within=math.inf, max_work=1e-9, workers=1, quick=True)
+    growing = evolve(found, smallest_bound=Bound((("server.repairs", 2),)))
+    [advice], [gate] = deciding_commands(growing, ["m.py"]), gating_commands(growing, ["m.py"])
+    assert ("--bound server.repairs=2" in advice, "--bound" in gate) == (True, False)
 
 
 def test_a_partial_pass_gives_its_own_reason_and_is_tried_again():
