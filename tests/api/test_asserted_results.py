@@ -54,6 +54,6 @@ class Pool(everyway.Protocol):
 
 def test_assert_survives_gives_the_real_reason_for_an_undecided_promise():
     promise = everyway.always(lambda world: world["worker"].jobs <= 1, name="one job")
-    with pytest.raises(AssertionError, match=r"undecided under these faults .*Worker.jobs changed") as raised:
+    with pytest.raises(AssertionError, match=r"undecided: no crash was tried: Worker.jobs changed") as raised:
         assert_survives(Pool(), promise, crashes=1, restarts=1)
     assert "within" not in str(raised.value)

@@ -164,7 +164,7 @@ class Undeclared(Protocol):
 
 def test_crashes_are_skipped_if_the_model_does_not_declare_its_durable_fields() -> None:
     found = climb(Undeclared(), within=math.inf, max_work=2, workers=1)
-    assert found.outcome is Outcome.HOLDS
+    assert found.outcome is Outcome.UNKNOWN
     assert [notice for notice in found.notices if notice.startswith("no crash was tried: Forgetful.seen")]
 
 

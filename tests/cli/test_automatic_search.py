@@ -177,7 +177,7 @@ def test_the_first_counterexample_is_printed_once_and_before_the_search_goes_on(
 
 def test_json_has_the_keys_of_mutation_testing_without_running_it(everyway, transfer, monkeypatch):
     monkeypatch.delattr("everyway.cli.automatic_search.strength")
-    result = everyway("check", transfer, "--variant", "careful", "--max-work", 0.01, "--on", 1, "--json")
+    result = everyway("check", transfer, "--variant", "careful", "--quick", "--on", 1, "--json")
     assert json.loads(result.stdout)["strength"] == {"noticed": 0, "unnoticed": 0}
 
 
@@ -275,7 +275,7 @@ class Idle(Protocol):
 def test_suggested_commands_keep_the_network_and_the_timeouts():
     found = climb(Idle(), within=60, workers=1, network="fifo", timeouts="early")
     assert list(further_commands(found, ["idle.py"])) == [
-        "everyway strength idle.py --network fifo --timeouts early"
+        "everyway strength idle.py --timeouts early --network fifo"
     ]
     found = climb(Idle(), within=60, workers=1, fairness="none")
     assert list(further_commands(found, ["idle.py"])) == ["everyway strength idle.py --fairness none"]
@@ -364,7 +364,7 @@ def test_too_many_nodes_for_partitions_leave_only_that_column_undecided(everyway
     assert everyway("check", *options, "up").stdout.endswith('Bug found: 1 crash breaks "up".\n')
     text = " ".join(everyway("check", *options, "true").stdout.split())
     assert "undecided partitions: 17 nodes of crowd may be cut off, but the limit is 16." in text
-    assert text.endswith("Partly checked: no bug found, but partitions are undecided.")
+    assert text.endswith("Undecided: no bug found, but partitions are undecided.")
 
 
 class Forbidding(accounts.Transfer):

@@ -29,7 +29,7 @@ class Versions(Protocol):
         return {"store": Store()}
 
     def promises(self):
-        return [always(lambda world: world["store"].row != Row(9), name="small")]
+        return [always(lambda world: world["store"].row != Row(-1), name="small")]
 
 
 @pytest.mark.parametrize("sign", ["≤", "<="])

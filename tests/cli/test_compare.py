@@ -28,7 +28,7 @@ def test_a_variant_can_be_named_without_its_model(everyway):
 
 def test_a_promise_that_was_not_checked_is_not_called_alike(everyway):
     result = everyway("compare", "2pc", "3pc", "-p", "agreement", "--on", 1, "--within", "0s")
-    assert result.exit_code == 0
+    assert result.exit_code == 3
     assert " ? agreement\n     not compared" in result.stdout
     assert "no difference found" not in result.stdout
     result = everyway("compare", "2pc", "3pc", "-p", "agreement", "--on", 1, "--within", "0s", "--json")

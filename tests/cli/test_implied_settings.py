@@ -82,7 +82,7 @@ def test_it_does_not_if_faults_were_chosen_or_cannot_occur(everyway, words):
 def test_a_strength_of_fairness_keeps_the_optional_steps(everyway, tmp_path, fairness, code):
     path = tmp_path / "optional_payment.py"
     path.write_text(ORDER, encoding="utf-8")
-    assert everyway("check", path, "--quiet", "--fairness", fairness).exit_code == code
+    assert everyway("check", path, "--quiet", "--crashes", 0, "--fairness", fairness).exit_code == code
 
 
 def test_a_replaced_fairness_names_the_steps_that_are_no_longer_optional():

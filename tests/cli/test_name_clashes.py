@@ -94,8 +94,8 @@ def test_compare_warns_too_although_it_sets_no_parameters(everyway):
 
 
 def test_a_suggested_command_sets_the_parameter(everyway):
-    last_line = everyway("check", TOPIC, "--param", "memory=shared").stdout.splitlines()[-1]
-    assert last_line.endswith("Topic --param memory=shared --climb")
+    result = everyway("check", TOPIC, "--param", "memory=shared", "--quick", "--on", 1, "--brief")
+    assert "Topic --param memory=shared" in result.stdout
 
 
 def test_suggested_commands_know_all_options():

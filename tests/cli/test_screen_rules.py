@@ -185,7 +185,7 @@ class Undeclared(Reliable):
 
 def test_an_undeclared_field_gets_its_remedy_instead_of_a_longer_search(everyway):
     text = report(everyway, "Undeclared")
-    assert section(text, "notice").endswith("Declare it with durable(...) or volatile(...).")
+    assert "Declare it with durable(...) or volatile(...)." in " ".join(text.split())
     assert "--within" not in text
 
 

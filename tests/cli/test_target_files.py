@@ -8,6 +8,9 @@ import sys
 import pytest
 
 PLAIN = '''
+from everyway import always
+
+
 class Still:
     """Does nothing."""
 
@@ -16,6 +19,9 @@ class Still:
 
     def steps(self, state):
         return []
+
+    def promises(self):
+        return [always(lambda state: state >= 0)]
 '''
 
 
@@ -110,7 +116,7 @@ def test_a_parameter_without_a_default_must_be_given(everyway, tmp_path):
     expected = "error: needy needs a value for --size, which has no default.\n"
     assert everyway.complaint("check", path) == expected
     assert everyway.complaint("show", path) == expected
-    assert everyway("check", path, "--size", "3").exit_code == 0
+    assert everyway("check", path, "--size", "3").exit_code == 3  # it promises nothing
     assert "(whole number; must be given)" in everyway("check", path, "--help").stdout
 
 

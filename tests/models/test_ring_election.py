@@ -26,7 +26,10 @@ def test_the_greatest_number_wins_in_every_arrangement(arrangement):
 
 
 def test_one_process_elects_itself():
-    assert_holds(RingElection(processes=1))
+    report = check(RingElection(processes=1))
+    assert [one.property.name for one in report.verdicts if not one] == [
+        "one leader"
+    ]  # which needs two to fail
 
 
 def messages_if_all_begin(arrangement):

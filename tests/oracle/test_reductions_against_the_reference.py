@@ -200,7 +200,7 @@ NOTICED_IN = {
     a_deferred_message_in_a_queue_is_dead: partial(random_system, 69),
     consuming_a_withheld_message_waits: partial(random_system, 116),
     a_step_that_an_observer_ignores_for_now_waits: partial(random_system, 194),
-    a_crash_that_can_be_detected_waits: partial(random_system, 198),
+    a_crash_that_can_be_detected_waits: partial(random_system, 420),
     an_observed_delivery_is_ignored: partial(random_system, 227),
     a_message_whose_loss_is_observed_is_removed: partial(random_system, 318),
     symmetry_is_not_checked: partial(random_system, 464),

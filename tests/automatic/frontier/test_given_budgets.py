@@ -15,7 +15,7 @@ from everyway import (
     choice,
     climb,
     durable,
-    eventually,
+    eventually_always,
     on,
     possible,
 )
@@ -48,7 +48,9 @@ class Receiver(Node):
 
 once = always(lambda world: world["R"].count < 2, name="once")
 was_sent = always(lambda world: world["S"].has_sent or not world["R"].count, name="was sent")
-arrives = eventually(lambda world: world["R"].count > 0 or len(world.live()) < len(world), name="arrives")
+arrives = eventually_always(
+    lambda world: world["R"].count > 0 or len(world.live()) < len(world), name="arrives"
+)
 
 
 def search(promise, assumed, **budgets):

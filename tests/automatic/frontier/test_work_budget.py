@@ -73,7 +73,7 @@ def test_a_sampled_check_does_not_depend_on_earlier_checks():
 
 def test_a_tiny_budget_still_runs_the_first_check():
     found = search(Careful(), 1e-9)
-    assert (found.checks, found.outcome, found.ended_by) == (1, Outcome.HOLDS, Ending.MAX_WORK)
+    assert (found.checks, found.outcome, found.ended_by) == (1, Outcome.UNKNOWN, Ending.MAX_WORK)
 
 
 def test_a_resumed_search_has_its_whole_budget_for_new_checks(tmp_path):

@@ -171,7 +171,9 @@ def test_nodes_that_are_down_stay_down_unless_restarts_are_fair():
 
 def test_a_partition_may_last_unless_heals_are_fair():
     assert outcome(eventually(heard), partitions=1) is Outcome.VIOLATED
-    assert outcome(eventually(heard), partitions=1, fairness="heals=weak") is Outcome.HOLDS
+    healed = {"partitions": 1, "fairness": "heals=weak"}
+    assert outcome(eventually(heard), network="at-least-once", **healed) is Outcome.HOLDS
+    assert outcome(eventually(heard), **healed) is Outcome.VIOLATED  # it drops the only ping
 
 
 def test_a_crashed_node_is_eventually_suspected():

@@ -54,6 +54,8 @@ class Drawn:
     envelope: None = None
     about: None = None
     is_false: bool = False
+    by_outage: bool = False
+    worker: int = 0
 
 
 @pytest.mark.parametrize("p", [Fraction(1, 2), Fraction(2, 5), Fraction(9, 10)])

@@ -20,7 +20,7 @@ from everyway import (
     parameter,
 )
 from everyway.reports.frontier_wording import survived
-from everyway.testing import CounterexampleFound, NoticeWarning, assert_survives
+from everyway.testing import CounterexampleFound, assert_survives
 
 ENGINES = pytest.mark.parametrize("engine", ["auto", "reference"])
 anything = always(lambda state: True, name="anything")
@@ -125,12 +125,10 @@ def test_a_model_without_promises_gets_a_notice():
     report = check(Silent(), strict=True)
     assert (notices(report), report.fails_on_notices) == ([text], True)
     assert notices(check(Silent(), [anything])) == []
-    assert climb(Silent(), within=60, workers=1).outcome is Outcome.HOLDS
+    assert climb(Silent(), within=60, workers=1).outcome is Outcome.UNKNOWN
     assert climb(Silent(), within=60, workers=1, strict=True).outcome is Outcome.VIOLATED
-    with pytest.warns(NoticeWarning, match="nothing was promised"):
-        assert_survives(Silent(), crashes=1)
     with pytest.raises(CounterexampleFound, match="nothing was promised"):
-        assert_survives(Silent(), crashes=1, strict=True)
+        assert_survives(Silent(), crashes=1)
 
 
 def test_the_frontier_counts_no_more_crashes_without_restart_than_nodes():

@@ -132,6 +132,8 @@ def test_a_long_partition_that_begins_after_a_handshake_stalls(heals_first):
             return super().retry() if self.is_invited else None
 
     class Handshake(Retries):
+        links = {("server", "client"): "at-least-once"}
+
         def nodes(self):
             return {"client": Invited(100), "server": Server(NEVER)}
 
