@@ -10,7 +10,3 @@
 - ``largest_number.py``: the largest number in a model, at which such a part may stop after all.
 - ``pile_up.py``: notices that messages pile up at a node that can never restart.
 """
-
-from .parts import GrowingPart, Growth, fastest_growing
-
-__all__ = ["GrowingPart", "Growth", "fastest_growing"]

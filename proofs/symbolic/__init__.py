@@ -8,24 +8,6 @@
 - ``deciding.py``: combines the two.
 """
 
-from .automata import Automata
-from .bounded import BoundedAnswer, BoundedChecker, search
-from .claims import Claim, TooManyClausesError
 from .deciding import SymbolicVerdict, decide
-from .induction import Induction, Proof
-from .sat import Solver, SolverGaveUpError
 
-__all__ = [
-    "Automata",
-    "BoundedAnswer",
-    "BoundedChecker",
-    "Claim",
-    "Induction",
-    "Proof",
-    "Solver",
-    "SolverGaveUpError",
-    "SymbolicVerdict",
-    "TooManyClausesError",
-    "decide",
-    "search",
-]
+__all__ = ["SymbolicVerdict", "decide"]

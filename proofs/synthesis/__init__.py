@@ -13,47 +13,7 @@ transition tables:
 ``cap.py`` runs all the queries.
 """
 
-from .cap import (
-    QUESTIONS,
-    CapReport,
-    Question,
-    Recheck,
-    TableAnswer,
-    prove_cap,
-    recheck_model,
-    solve_question,
-)
-from .demands import Demand, Promise, Violation, violations
-from .model import SynthesisedRegister, as_python, protocol_of
-from .scenarios import AVAILABILITY, CONSISTENCY, Induction, ScenarioAnswer, ask, induction
-from .search import Result, Synthesis, synthesise
-from .strategy import Family, Strategy
+from .cap import CapReport, TableAnswer, prove_cap
+from .model import SynthesisedRegister, as_python
 
-__all__ = [
-    "AVAILABILITY",
-    "CONSISTENCY",
-    "QUESTIONS",
-    "CapReport",
-    "Demand",
-    "Family",
-    "Induction",
-    "Promise",
-    "Question",
-    "Recheck",
-    "Result",
-    "ScenarioAnswer",
-    "Strategy",
-    "Synthesis",
-    "SynthesisedRegister",
-    "TableAnswer",
-    "Violation",
-    "as_python",
-    "ask",
-    "induction",
-    "protocol_of",
-    "prove_cap",
-    "recheck_model",
-    "solve_question",
-    "synthesise",
-    "violations",
-]
+__all__ = ["CapReport", "SynthesisedRegister", "TableAnswer", "as_python", "prove_cap"]

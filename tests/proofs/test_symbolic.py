@@ -34,7 +34,11 @@ from everyway.cli.program import app
 from everyway.invariants.quantified import every, every_pair
 from everyway.models.gray_lamport import RM, ResourceManager, TwoPhase
 from everyway.models.two_phase_commit import TwoPhaseCommit
-from everyway.proofs.symbolic import Automata, BoundedChecker, Claim, Induction, decide, search
+from everyway.proofs.symbolic import decide
+from everyway.proofs.symbolic.automata import Automata
+from everyway.proofs.symbolic.bounded import BoundedChecker, search
+from everyway.proofs.symbolic.claims import Claim
+from everyway.proofs.symbolic.induction import Induction
 
 
 @frozen

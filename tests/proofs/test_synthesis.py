@@ -15,25 +15,12 @@ from typer.testing import CliRunner
 from everyway import Faults, UsageError, at_most, check
 from everyway.cli.program import app
 from everyway.cli.target import find_target
-from everyway.proofs.synthesis import (
-    AVAILABILITY,
-    CONSISTENCY,
-    QUESTIONS,
-    Demand,
-    Family,
-    Promise,
-    Result,
-    Strategy,
-    as_python,
-    ask,
-    induction,
-    protocol_of,
-    recheck_model,
-    solve_question,
-    synthesise,
-    violations,
-)
-from everyway.proofs.synthesis.strategy import NOTHING, Choice, TableEntry, choice_value
+from everyway.proofs.synthesis.cap import QUESTIONS, recheck_model, solve_question
+from everyway.proofs.synthesis.demands import Demand, Promise, violations
+from everyway.proofs.synthesis.model import as_python, protocol_of
+from everyway.proofs.synthesis.scenarios import AVAILABILITY, CONSISTENCY, ask, induction
+from everyway.proofs.synthesis.search import Result, synthesise
+from everyway.proofs.synthesis.strategy import NOTHING, Choice, Family, Strategy, TableEntry, choice_value
 
 BY_NAME = {question.name: question for question in QUESTIONS}
 SMALL = Family(2, 1, ticks=False)
