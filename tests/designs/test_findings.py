@@ -166,7 +166,7 @@ def search_with_small_slices(*, monkeypatch):
     monkeypatch.setattr(
         "everyway.explorer.portfolio.adapters.reduced.ReducedEngine.obstacle", lambda *_: "it is off"
     )
-    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
+    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller bounds")
     replace_stage(monkeypatch, "single faults", lambda state: iter([state.samples([state.space.default])]))
     set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
     return automatic(bugs.Repairs(), max_work=100)

@@ -22,15 +22,12 @@ def finding_codes(folders=CORE):
     for path, source in sources.items():
         if "Finding(" not in source:
             continue
-        functions = [node for node in ast.walk(_parse(source)) if isinstance(node, ast.FunctionDef)]
         for call in _calls_of("Finding", source):
             code = _argument(call, 0, "code")
             if code is None:  # a stored finding is read
                 continue
             is_assumption = any(keyword.arg == "is_assumption" for keyword in call.keywords)
-            wrapper = next((one for one in functions if _is_parameter(code, one)), None)
-            uses = [(path, code)] if wrapper is None else _arguments_for(code.id, wrapper, path, sources)
-            codes |= {code: is_assumption for file, expression in uses for code in _values(expression, file)}
+            codes |= dict.fromkeys(_values(code, path, sources), is_assumption)
     return codes
 
 
@@ -77,10 +74,15 @@ def _arguments_for(parameter, function, home, sources):
             yield (home, defaults[parameter]) if given is None else (path, given)
 
 
-def _values(expression, path):
-    if isinstance(expression, ast.IfExp):
-        return [*_values(expression.body, path), *_values(expression.orelse, path)]
+def _values(expression, path, sources):
+    """Return the values that an expression in a file may have."""
     if isinstance(expression, ast.Constant):
         return [expression.value]
+    if isinstance(expression, ast.IfExp):
+        return [*_values(expression.body, path, sources), *_values(expression.orelse, path, sources)]
+    for function in ast.walk(_parse(sources[path])):
+        if isinstance(function, ast.FunctionDef) and _is_parameter(expression, function):
+            arguments = _arguments_for(expression.id, function, path, sources)
+            return [value for file, given in arguments for value in _values(given, file, sources)]
     name = ".".join(path.relative_to(ROOT).with_suffix("").parts).removeprefix("everyway.")
     return [eval(ast.unparse(expression), vars(import_module(f"everyway.{name}")))]
