@@ -110,6 +110,8 @@ TESTED_ELSEWHERE = {
     "fault-never-spent": "it is about the options: api/test_findings.py",
     "faults-beyond-bound": "it is about the options: conclusion/test_fitted_faults.py",
     "satisfied-by-fault": "it needs liveness under faults: automatic/frontier/test_repairs.py",
+    "unlimited-losses-outlasted": "it is about the options: designs/test_withheld_passes.py",
+    "workers-unknown": "it needs calls: designs/test_withheld_passes.py",
     "crashes-not-tried": "only the automatic search adds crashes by itself",
     "bound-lowered": "only the automatic search chooses a bound",
     "check-failed": "only the automatic search goes on after an error",
