@@ -231,8 +231,8 @@ def test_a_pass_under_more_faults_decides_the_safety_that_a_waiting_timer_has_le
     waiting = Verdict(prop, Outcome.UNKNOWN, rests_on_boundary=True)
     add_result(evidence, evidence.space.default, cut_result(verdicts=[waiting]))
     passed = evolve(CheckResult.aborted(""), is_complete=True, verdicts=[Verdict(prop, Outcome.HOLDS)])
-    for cell in search.plan.state.cells:
-        add_result(evidence, cell, passed)
+    for config in search.plan.state.cells:
+        add_result(evidence, config, passed)
     assert preview_of(search)[name].outcome is outcome
 
 

@@ -34,10 +34,9 @@ def test_only_the_retries_that_succeed_beyond_the_boundary_pass(bounded, name, o
     assert (report.outcome, report.notices) == (outcome, ())
 
 
-def test_a_formula_that_is_not_followed_beyond_the_boundary_fails_a_strict_check(bounded):
-    report = check(f"{bounded}:Wrong", eventually(is_stored) | eventually(is_stored), strict=True)
-    assert [notice.code for notice in report.notices] == ["progress-rests-on-boundary"]
-    assert (report.verdicts[0].outcome, report.outcome) == (Outcome.HOLDS, Outcome.VIOLATED)
+def test_a_formula_that_is_not_followed_beyond_the_boundary_is_undecided(bounded):
+    report = check(f"{bounded}:Wrong", eventually(is_stored) | eventually(is_stored))
+    assert report.outcome is Outcome.UNKNOWN
 
 
 @pytest.mark.parametrize(("name", "outcome"), [("Right", Outcome.HOLDS), ("Wrong", Outcome.VIOLATED)])
@@ -49,4 +48,4 @@ def test_a_cap_with_a_state_constraint_passes_the_right_design_and_fails_the_wro
 def test_a_bug_under_one_fault_does_not_hide_that_other_results_rest_on_the_boundary(bounded):
     found = climb(f"{bounded}:Wrong", eventually(is_stored) | eventually(is_stored), workers=1, max_work=0.5)
     assert found.outcome is Outcome.VIOLATED  # a loss ends the retries
-    assert "progress-rests-on-boundary" in [finding.code for finding in found.findings]
+    assert found.standings[0].is_partial

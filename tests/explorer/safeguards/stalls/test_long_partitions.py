@@ -9,6 +9,7 @@ from testkit.unread_counters import is_unfollowed
 from everyway import (
     Envelope,
     Fairness,
+    Map,
     Message,
     Node,
     Outcome,
@@ -132,7 +133,7 @@ def test_a_long_partition_that_begins_after_a_handshake_stalls(heals_first):
             return super().retry() if self.is_invited else None
 
     class Handshake(Retries):
-        links = {("server", "client"): "at-least-once"}
+        links = Map({("server", "client"): "at-least-once"})
 
         def nodes(self):
             return {"client": Invited(100), "server": Server(NEVER)}
