@@ -91,6 +91,6 @@ def test_a_work_budget_ends_both_searches() -> None:
 
 
 def test_a_work_budget_also_limits_the_check_of_the_other_protocol(monkeypatch) -> None:
-    monkeypatch.setattr("everyway.answer.explanation.STATES_PER_WORK", 2)
+    monkeypatch.setattr("everyway.api.compare.STATES_PER_WORK", 2)
     found = compare(Transfer, TrustingTransfer, within=math.inf, max_work=0.5, workers=1)
     assert (found.differences, found.broken_in_one) == ((), ("no money from nowhere",))

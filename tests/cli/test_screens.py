@@ -16,7 +16,7 @@ import pytest
 FOLDER = Path(__file__).with_name("screens")
 MAX_LINES, COLUMNS = 16, 80
 ENDINGS = {
-    0: ("No bug found", "Known limit", "Partly checked"),
+    0: ("No bug found", "Known limit"),
     1: ("Bug found",),
     3: ("Probable bug", "Undecided"),
 }

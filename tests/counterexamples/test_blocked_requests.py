@@ -49,4 +49,4 @@ class Probes(Protocol):
 def test_peers_that_probe_each_other_are_told_why_a_probe_waits():
     report = check(Probes(), crashes=0)
     [note] = [note for note in report.trace(report.verdicts[0]).evidence if note.startswith("Requests to")]
-    assert note.endswith(" wait: a Process takes no request while its own call is open.")
+    assert note.endswith(" wait: a serial Process takes none while its own call is open.")

@@ -130,7 +130,9 @@ class Pair(Protocol):
 def test_an_answer_travels_on_the_link_from_the_callee():
     system = System(Pair(), Faults(cuts=1, heals=0))
     served = ("A: ask", "B receives append 1 from A: serve")
-    assert offered(system, after(system, *served, "the link from B to A is cut")) == []
+    assert offered(system, after(system, *served, "the link from B to A is cut")) == [
+        "the partition drops ack 1 from B to A"
+    ]
     assert offered(system, after(system, *served, "the link from A to B is cut")) == [
         "A receives ack 1 from B: finish"
     ]

@@ -43,7 +43,6 @@ def test_a_large_enough_balance_is_never_overdrawn():
 def test_the_textbook_keeps_its_promises_and_converges_once_a_partition_has_ended(replicas):
     report = assert_holds(ReplicatedAccount(replicas=replicas), partitions=1)
     assert report.outcome is Outcome.HOLDS
-    assert [finding.code for finding in report.findings] == ["outage-drops-messages"]
     assert_violated(ReplicatedAccount(), converges, **PERMANENT_PARTITION)
 
 

@@ -12,7 +12,7 @@ from ring_of_chang_and_roberts import Ring
 from shared_memory import Allocator, Peterson
 from termination_on_a_ring import Termination
 
-from everyway import Outcome, System, check
+from everyway import System, check
 from everyway.explorer import Exploration
 from everyway.models.specifications import TransactionCommit
 
@@ -30,7 +30,8 @@ PUBLISHED = [
 @pytest.mark.parametrize(("model", "distinct", "generated", "diameter", "starts"), PUBLISHED)
 def test_it_has_the_published_number_of_states(model, distinct, generated, diameter, starts):
     report = check(model)
-    assert report.outcome is Outcome.HOLDS
+    assert report.is_complete
+    assert all(report.verdicts)
     statistics = report.statistics
     assert statistics.states == distinct
     assert statistics.transitions == generated - starts

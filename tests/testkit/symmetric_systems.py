@@ -435,7 +435,8 @@ def plainly(world: Any, names: Mapping[NodeId, NodeId]) -> Any:
         queues.setdefault(letter[:3], []).append(letter[3:])
     in_order = frozenset((ends, tuple(queue)) for ends, queue in queues.items())
     flight = in_order if world.network.is_ordered else frozenset(Counter(letters).items())
-    sides = frozenset(some(side) for side in world.sides)
+    cuts = frozenset((one(sender), one(receiver)) for sender, receiver in world.cut_links)
+    sides = frozenset(some(side) for side in world.sides), cuts
     watching = [(one(seen.writer), some(seen.struck), seen.vanished) for seen in world.memory]
     table = None
     if world.cells:

@@ -1,10 +1,9 @@
-"""A partition causes no suspicion by itself, so even a quick search checks it together with a false suspicion."""
+"""A partition or a cut causes suspicions by itself, so a quick search finds a split brain with one fault."""
 
 import math
 
 import pytest
 from attrs import frozen
-from testkit.planning import replace_stage
 
 from everyway import Message, Node, Protocol, assume, climb, durable, eventually_always, on, suspect
 
@@ -50,7 +49,6 @@ class WithCuts(Failover):
 
 
 @pytest.mark.parametrize(("model", "separation"), [(Failover, "partitions"), (WithCuts, "cuts")])
-def test_a_quick_search_finds_the_split_brain(monkeypatch, model, separation):
-    replace_stage(monkeypatch, "pairs of faults")  # in a larger model, it ends before this pair
+def test_a_quick_search_finds_the_split_brain(model, separation):
     found = climb(model(), within=math.inf, max_work=30, workers=1, quick=True, stop_at_bug=True)
-    assert [dict(bug.combination.faults) for bug in found.mistakes] == [{separation: 1, "suspicions": 1}]
+    assert [dict(bug.combination.faults) for bug in found.mistakes] == [{separation: 1}]

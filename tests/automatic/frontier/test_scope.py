@@ -106,18 +106,17 @@ def test_every_output_names_the_exempt_node(capsys):
         assert "can_fail = False exempts client" in capsys.readouterr().out
 
 
-def test_a_promise_with_undecided_faults_is_marked_and_fails_a_strict_search(capsys):
+def test_a_promise_with_undecided_faults_is_undecided(capsys):
     found = search(Upload(), max_work=1e-9)
     limited = "only without losses, duplicates, crashes, partitions and early timeouts"
     assert (exit_code(found), describe_outcome(found)) == (
-        0,
-        "Partly checked: no bug found, but 6 kinds of faults are undecided.",
+        3,
+        "Undecided: no bug found, but 6 kinds of faults are undecided.",
     )
     assert as_json(found)["promises"][0]["undecided_faults"] == list(found.kinds)
     assert f"known to hold {limited}" in frontier_page(found)
     with printing_frontier(found, ReportOptions(), ["m.py"]):
-        assert "\n~ bounded: " in capsys.readouterr().out
-    assert exit_code(search(Upload(), max_work=1e-9, strict=True)) == 1
+        assert "\n? bounded" in capsys.readouterr().out
 
 
 def test_faults_that_are_assumed_away_need_not_be_decided():

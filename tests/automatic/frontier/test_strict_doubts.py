@@ -1,13 +1,13 @@
-"""A doubt that the automatic search prints fails a strict search, as it fails a single check under those faults."""
+"""A doubt that the automatic search prints leaves it undecided, as it does a single check under those faults."""
 
 import pytest
-from attrs import evolve
 from testkit.automata import Automata, automata, in_phase
 
 from everyway import Outcome, assume, eventually
 from everyway.automatic.frontier.frontier import Combination, Frontier, Standing
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.explorer import Check
+from everyway.explorer.verdict import Waits
 
 MOVES = eventually(in_phase("A", 1), name="moves")
 
@@ -15,18 +15,20 @@ MOVES = eventually(in_phase("A", 1), name="moves")
 @pytest.mark.parametrize(
     ("crashes", "assumes", "expected"),
     [
-        (2, (), Outcome.VIOLATED),
-        (ANY, (), Outcome.VIOLATED),
-        (2, (assume(crashes=2),), Outcome.VIOLATED),
+        (2, (), Outcome.UNKNOWN),
+        (ANY, (), Outcome.UNKNOWN),
+        (2, (assume(crashes=2),), Outcome.UNKNOWN),
         (2, (assume(crashes=1),), Outcome.HOLDS),
     ],
 )
-def test_a_doubt_fails_a_strict_search_unless_its_faults_are_assumed_away(
+def test_a_doubt_withholds_the_pass_unless_its_faults_are_assumed_away(
     monkeypatch, crashes, assumes, expected
 ):
     monkeypatch.setattr(Automata, "assumes", assumes)
     doubt = Combination({"crashes": crashes}), "the model raises an error beyond the bound"
-    standing = Standing(MOVES, Outcome.HOLDS, breaks=(), survived=(), any_of=(0, ()), doubts=(doubt,))
+    standing = Standing(
+        MOVES, Outcome.HOLDS, breaks=(), survived=(), any_of=(0, ()), doubts=(doubt,), waits=Waits.UNFOLLOWED
+    )
     check = Check.of(automata([(0, "choice", 1)]), MOVES)
     found = Frontier(
         check,
@@ -39,4 +41,4 @@ def test_a_doubt_fails_a_strict_search_unless_its_faults_are_assumed_away(
         kinds=(),
         grown={},
     )
-    assert (found.outcome, evolve(found, is_strict=True).outcome) == (Outcome.HOLDS, expected)
+    assert found.with_open_promises().outcome is expected

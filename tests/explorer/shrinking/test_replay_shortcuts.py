@@ -15,7 +15,7 @@ FAULTS = {"losses": 2, "duplicates": 2, "crashes": 2, "restarts": 1, "partitions
 def random_states(system):
     """Yield the states of some random runs, each with its steps."""
     rng = random.Random(0)
-    for _ in range(4):
+    for _ in range(8):
         state = next(system.initial())
         for _ in range(20):
             steps = list(system.steps_without_lookahead(state))

@@ -445,8 +445,8 @@ def test_the_automatic_search_shows_the_run_of_a_timer_that_starves_after_a_faul
         Punctual((Counter(("alarm",)), Counter()), bound=1), [silent], max_work=1, quick=True, workers=1
     )
     [run] = found.unconfirmed
-    assert (found.outcome, run.combination.faults) == (Outcome.HOLDS, {"crashes": 1})
+    assert (found.outcome, run.combination.faults) == (Outcome.UNKNOWN, {"crashes": 1})
     assert case_of(run).counterexample().stall.startswith(REASON)
-    assert describe_outcome(found).startswith("Partly checked: crashes")
+    assert describe_outcome(found).startswith("Undecided")
     with printing_frontier(found, ReportOptions(), ["m.py"]):
         assert " ".join(capsys.readouterr().out.split()).count(REASON) == 1
