@@ -55,7 +55,7 @@ function drawCaveats() {
 
 /** Show the explanation cards: the blamed steps, the variant, the faults needed, and the last way out. */
 function drawWhy() {
-  const { causes, lastWrites = [], observed = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
+  const { causes, lastWrites = [], observed = [], mistake, needs, exit, exitIsUnknown, loop } = promise(), cards = []
   const card = (heading, ...content) => cards.push(el('div', { class: 'card' }, el('h2', {}, heading), content))
   const link = ([step, words]) => el('button', { class: 'cause', onclick: () => back(step) }, el('span', { class: 'number' }, step ? String(step) : 'start'), words)
   if (causes.length) card('Caused by', causes.map(link))
@@ -63,7 +63,6 @@ function drawWhy() {
   if (observed.length) card('Observer saw', observed.map(link))
   if (mistake) card(mistake[0], el('p', {}, mistake[1]))
   if (needs.length) card('Faults and rules needed', needs.map(([isNeeded, what, rest]) => el('p', { class: !isNeeded && 'small' }, isNeeded ? el('b', {}, what) : what, rest)))
-  if (spare.length) card('With one more fault', spare.map(([isBroken, what, rest]) => el('p', { class: !isBroken && 'small' }, isBroken ? el('b', {}, what) : what, rest)))
   if (exit) {
     const [step, edge, words] = exit
     card('Last chance to avoid it', el('p', {}, `Before step ${step}: ${words}. After that, no violation is possible.`),

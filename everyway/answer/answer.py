@@ -30,7 +30,6 @@ from .unreached import UnreachedCode, unreached_in_check, unreached_in_frontier
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Frontier
-    from everyway.counterexamples.explaining.explanation import Need
     from everyway.counterexamples.trace import Trace
 
 MIN_STATES_FOR_NOTICES = 1_000
@@ -140,12 +139,6 @@ class CheckAnswer(Answer[CheckRecord]):
     def with_repairs(self) -> list[RepairedResult]:
         """Return the outcome with fair restarts and heals of each promise whose run lacks one."""
         return results_with_repairs(self.result)
-
-    def margins(self, seconds: float) -> dict[str, list[Need]]:
-        """Return, by the name of each promise that holds, its outcome with one more fault of each kind."""
-        from .explanation import fault_margins
-
-        return fault_margins(self.result.check, self.result.verdicts, seconds)
 
     def for_pictures(self) -> CheckAnswer:
         """Return this answer; for a pass with a deadline, one whose only witness is the run that takes longest."""

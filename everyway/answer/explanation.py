@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -24,9 +24,7 @@ from everyway.counterexamples.wording.sentences import told
 from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.engines.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, ViolationDistances
-from everyway.explorer.mistakes.vacuity import faults_that_never_struck
 from everyway.explorer.shrinking.violations import is_broken_by
-from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import FAULT_KINDS, Action, Kind, Model, System, Timeouts
 from everyway.language.action import is_fault
 from everyway.language.faults import FAULTS, UNLIMITED
@@ -37,13 +35,10 @@ from everyway.language.transition_system import (
     model_of,
 )
 
-from .follow_up import MAX_STATES, decide_further, further_limits, skipping_unfit_checks
+from .follow_up import MAX_STATES, decide_further, skipping_unfit_checks
 
 if TYPE_CHECKING:
     from everyway.explorer.engines.timed.zone_search import ZoneSearch
-
-_MARGIN_FAULTS = ("losses", "crashes", "duplicates", "partitions")
-"""The kinds of fault for which ``fault_margins`` always raises the budget by one, in this order."""
 
 
 def explain(
@@ -154,44 +149,6 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, limits: Limits) -> Iter
                 (decided,), statistics = found
                 outcome = decided.outcome.value
                 yield Need(what, without, outcome, statistics.states, decided.length, statistics.is_reduced)
-
-
-def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[str, list[Need]]:
-    """For each property that holds, return its outcome with one more fault of each kind, by property name.
-
-    Outcomes that exceed the smallest ``further_limits``, or ``seconds`` in all, are left out.
-    """
-    system = check.system
-    kept = tuple(verdict.property for verdict in verdicts if verdict.outcome is Outcome.HOLDS)
-    kept = tuple(prop for prop in kept if prop.kind is not PropertyKind.POSSIBLE)
-    found: dict[str, list[Need]] = {prop.name: [] for prop in kept}
-    if not kept or check.time_mode.is_timed or not isinstance(system, System):
-        return found
-    limits = further_limits(check, 0, seconds)
-    deadline = _deadline(limits)
-    asked = [kind for kind, budget in system.faults if budget and FAULTS[kind].is_on_request]
-    kinds = [kind for kind in (*_MARGIN_FAULTS, *asked) if kind not in system.faults.unlimited]
-    for kind in kinds:
-        budget = getattr(system.faults, kind)
-        harder = system.replace(
-            faults=evolve(system.faults, **{kind: evolve(budget, count=budget.count + 1)})
-        )
-        decided = None
-        with skipping_unfit_checks():
-            decided = _decide(evolve(check, system=harder, properties=kept), limits, deadline)
-        if decided is None:
-            continue
-        verdicts, statistics = decided
-        # A fault that did not happen was not survived.
-        has_struck = statistics.spent[kind] and kind not in faults_that_never_struck(harder, statistics)
-        without = "with one more" if budget.count else "with one"
-        for verdict in verdicts:
-            if verdict.outcome is Outcome.VIOLATED or (verdict.outcome is Outcome.HOLDS and has_struck):
-                need = Need(
-                    FAULTS[kind].indefinite, without, verdict.outcome.value, statistics.states, verdict.length
-                )
-                found[verdict.property.name].append(need)
-    return found
 
 
 def _experiments(

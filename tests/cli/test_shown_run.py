@@ -71,7 +71,6 @@ def opened_tab(page):
 def test_every_output_has_the_same_run_and_mark(everyway, tmp_path, monkeypatch, row):
     # The page's further searches do not affect its run, and take most of the time.
     monkeypatch.setattr("everyway.api.views.run_page.MAX_EXPANDED_STATES", 1)
-    monkeypatch.setattr("everyway.api.views.run_page.fault_margins", lambda *_: {})
     diagram, mermaid, graph, page = (
         tmp_path / name for name in ("run.svg", "run.mmd", "all.svg", "run.html")
     )
