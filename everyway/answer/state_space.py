@@ -21,12 +21,8 @@ from everyway.counterexamples.wording.sentences import told
 from everyway.explorer import Check
 from everyway.explorer.shrinking.violations import ViolationTest, is_broken_by
 from everyway.explorer.verdict import Visit
-from everyway.invariants.machinery.fair_runs import unfairness
-from everyway.invariants.machinery.progression import Progression
 from everyway.invariants.machinery.property import Property, PropertyKind
-from everyway.invariants.machinery.temporal import has_goal
 from everyway.language.action import is_fault
-from everyway.language.fairness import fairness_classes
 from everyway.language.semantics.runs import system_for_run
 from everyway.language.semantics.timeouts.livelocks import LookaheadLimitError
 from everyway.language.system import System
@@ -41,8 +37,6 @@ _STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.NO_DEADLOC
 
 _Space = dict[Any, list[tuple[Any, Any]]]
 """The steps from each state."""
-_Pair = tuple[Any, int]
-"""A state, and the number of the formula that a run must still satisfy from there."""
 
 
 def whole_space(check: Check, trace: Trace | None) -> StateGraph:
@@ -64,8 +58,7 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
         with bounded_lookahead(check.system, MAX_STATES):
             space = _enumerate(SearchedSystem(check.system))
         if trace is not None and trace.loop is not None:
-            statuses = dict.fromkeys(_hopeless_states(check, space, promises[0]), Status.DOOMED)
-            statuses.update(dict.fromkeys(trace.states[trace.loop :], Status.BAD))
+            statuses = dict.fromkeys(trace.states[trace.loop :], Status.BAD)
         else:
             statuses = _statuses(check, space, promises)
     except NotDrawable:
@@ -140,46 +133,6 @@ def _statuses(check: Check, space: _Space, promises: Sequence[Property]) -> dict
 
     while doomed := [state for state in space if state not in found and is_doomed(state)]:
         found.update(dict.fromkeys(doomed, Status.DOOMED))
-    return found
-
-
-def _hopeless_states(check: Check, space: _Space, promise: Property) -> set[Any]:
-    """Return the states through which no run keeps a temporal promise; none unless it has a single goal.
-
-    What a run still owes depends on its past, so this searches pairs of a state and the remaining formula. A run that
-    keeps such a promise ends in, or returns to, a pair in which staying forever would keep it. A state is hopeless if
-    none of its pairs leads to such a pair.
-    """
-    if not has_goal(promise):
-        return set()
-    system, progression = SearchedSystem(check.system), Progression(promise.formula)
-    class_of = fairness_classes(check.system)
-    successors: dict[_Pair, list[_Pair]] = {}
-    good_ends, good_passages = set(), set()
-    queue = [(state, 0) for state in system.initial()]
-    for pair in queue:  # the list grows
-        if pair in successors:
-            continue
-        state, remaining = pair
-        true_atoms = frozenset(atom for atom in promise.formula.atoms() if atom.judge(state) is None)
-        remaining, can_stay = progression.step(remaining, true_atoms)
-        may_end = not unfairness(check.system, [(None, state)], 0, class_of)
-        if system.is_pruned(state) or (can_stay and may_end):
-            good_ends.add(pair)
-        elif can_stay:
-            good_passages.add(pair)
-        successors[pair] = [(after, remaining) for _, after in space[state] if after != state]
-        queue += successors[pair]
-    targets = good_ends | {pair for pair in good_passages if pair in _ancestors({pair}, successors)}
-    hopeful = targets | _ancestors(targets, successors)
-    return set(space) - {state for state, _ in hopeful}
-
-
-def _ancestors(targets: set[_Pair], successors: dict[_Pair, list[_Pair]]) -> set[_Pair]:
-    """Return the pairs from which one or more steps lead to a target."""
-    found: set[_Pair] = set()
-    while targets := {pair for pair, later in successors.items() if targets.intersection(later)} - found:
-        found |= targets
     return found
 
 

@@ -10,11 +10,8 @@ from attrs import evolve, frozen
 from everyway import (
     UsageError,
     always,
-    always_eventually,
     check,
     eventually,
-    eventually_always,
-    leads_to,
     recoverable,
 )
 from everyway.answer.state_space import whole_space
@@ -92,32 +89,13 @@ def at_goal(place):
     return place == "goal"
 
 
-@pytest.mark.parametrize(
-    ("promise", "doomed"),
-    [
-        (eventually(at_goal), {"astray"}),
-        (always_eventually(at_goal), {"start", "goal", "astray", "beyond", "home"}),
-        (eventually_always(lambda place: place != "lost", name="safe"), {"astray"}),
-        (leads_to(lambda place: place == "astray", at_goal, name="returns"), {"astray"}),
-    ],
-)
-def test_a_state_is_doomed_only_if_the_unreachable_goal_is_still_owed(promise, doomed):
-    report = check(Fork(), promise)
+def test_the_states_of_a_loop_are_coloured():
+    report = check(Fork(), eventually(at_goal))
     graph = whole_space(report.check, report.trace(report.shown()))
     coloured = {
         state.lines[-1]: state.status for state in graph.states if state.status is not Status.ORDINARY
     }
-    assert coloured == dict.fromkeys(doomed, Status.DOOMED) | {"lost": Status.BAD}
-
-
-def test_a_state_is_not_doomed_if_a_cycle_through_it_keeps_the_promise():
-    class Roundabout(Fork):
-        def steps(self, place):
-            return [("return", "goal")] if place == "home" else super().steps(place)
-
-    report = check(Roundabout(), always_eventually(at_goal))
-    graph = whole_space(report.check, report.trace(report.shown()))
-    assert [state.lines[-1] for state in graph.states if state.status is Status.DOOMED] == ["astray"]
+    assert coloured == {"lost": Status.BAD}
 
 
 def test_the_graph_of_a_run_goes_on_into_its_trap():
