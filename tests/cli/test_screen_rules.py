@@ -257,24 +257,20 @@ def test_a_long_table_quotes_a_promise_only_if_verbose(monkeypatch):
     assert (has_quote(), has_quote(is_verbose=True)) == (False, True)
 
 
-def test_a_sentence_replaces_columns_without_a_failure_if_rows_would_wrap():
+def test_a_long_name_gets_a_line_of_its_own():
     promises = [
         always(lambda world: True, name=f"{word} promise with a very, very long name")
         for word in ("a", "one")
     ]
     found = climb(Lossy(), [*promises, arrives], quick=True, max_work=1, workers=1)
 
-    def table(width, **options):
-        lines = frontier_grid.table_lines(found, found.standings, "", Console(width=width), **options)
+    def table(width):
+        lines = frontier_grid.table_lines(found, found.standings, "", Console(width=width))
         return [" ".join(str(line).split()) for line in lines]
 
     name = "✓ one promise with a very, very long name"
     assert f"{name} any any any any any any" in table(110)
-    assert f"{name} any any any" in table(80)
-    assert re.fullmatch(
-        r"All of these promises survive \d+ duplicates or any number of early timeouts\.", table(80)[-1]
-    )
-    assert name in table(80, is_verbose=True)
+    assert name in table(80)
 
 
 @frozen
