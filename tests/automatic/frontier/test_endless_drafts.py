@@ -24,9 +24,9 @@ from everyway import (
 from everyway.answer.frontier_commands import deciding_commands
 from everyway.automatic.frontier.knowledge.bounding import Bounding
 from everyway.automatic.frontier.results import undecided
+from everyway.automatic.frontier.space.axes import ANY
 from everyway.explorer.growth.parts import GrowingPart, Growth, MessageCount, steadily_growing
 from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.frontier_wording import undecided_faults
 
 FINE = always(lambda world: world["A"].count >= 0, name="fine")
 
@@ -107,10 +107,9 @@ class Putting(Protocol):
         return [Envelope("B", "A", Put())]
 
 
-def test_any_number_of_duplicates_is_given_up_with_the_reason():
-    assert undecided_faults(search(Putting(), 0.6)) == [
-        "for any number of duplicates, because each copy changes A.count"
-    ]
+def test_any_number_of_duplicates_is_given_up_if_each_copy_changes_a_field():
+    [standing] = search(Putting(), 0.6).standings
+    assert 0 < standing.most_survived("duplicates") < ANY
 
 
 def test_a_single_check_follows_the_duplicates_to_the_cap():

@@ -26,7 +26,7 @@ from everyway.answer.case import case_of
 from everyway.automatic.frontier.frontier import Size
 from everyway.automatic.frontier.planning import plan, requests
 from everyway.automatic.frontier.space.axes import ANY
-from everyway.reports.frontier_wording import describe_sizes, survived
+from everyway.reports.frontier_wording import survived
 
 
 def search(model, *properties, max_work=1, **options):
@@ -101,7 +101,8 @@ def test_a_larger_size_is_covered_with_faults():
     found = search(Few(), max_work=5)
     assert found["was sent"].sizes == (Size("items", 2, found.kinds, is_unlimited=True),)
     assert survived(found["was sent"], found.kinds) == "survives any number of faults"
-    assert describe_sizes(found, found["was sent"]) == "up to items = 2 with any number of faults"
+    [size] = found["was sent"].sizes
+    assert (size.parameter, size.value, size.is_unlimited) == ("items", 2, True)
 
 
 @frozen

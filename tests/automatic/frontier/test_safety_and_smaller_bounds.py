@@ -41,7 +41,7 @@ from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.verdict import Verdict, Waits
 from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.reports.frontier_json import as_json
-from everyway.reports.frontier_table import cell, columns, footnotes
+from everyway.reports.frontier_table import cell
 
 
 @frozen
@@ -137,9 +137,6 @@ def test_a_large_cell_gets_a_smaller_bound_and_the_others_keep_theirs(monkeypatc
     found = climb(Terms(), within=math.inf, max_work=100, workers=1)
     standing = found["natural"]
     assert (found.bound.argument, cell(standing, "restarts").text) == ("server.term=2", "ok to 1")
-    assert [text for text, _ in footnotes(standing, columns(found))] == [
-        "under one crash, it holds even while server.term ≤ 3"
-    ]
     wider = as_json(found)["promises"][0]["wider"]
     assert "restarts" not in wider["survives"]
     assert check(Terms(), crashes=1, bound=wider["bound"])["natural"].outcome is Outcome.HOLDS

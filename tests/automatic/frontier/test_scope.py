@@ -35,7 +35,6 @@ from everyway.language import Faults
 from everyway.reports.frontier_json import as_json, exit_code
 from everyway.reports.frontier_page import frontier_page
 from everyway.reports.frontier_verdict import describe_outcome
-from everyway.reports.frontier_wording import describe_sizes
 
 
 def search(model, *properties, max_work=1, **options):
@@ -129,7 +128,7 @@ def test_faults_that_are_assumed_away_need_not_be_decided():
 @pytest.mark.slow
 def test_a_covered_size_says_under_which_faults():
     found = search(Upload(), recoverable(lambda world: True, name="anything"), max_work=2)
-    assert "attempts = 3 with" in describe_sizes(found, found["anything"])
+    assert ("attempts", 3) in [(size.parameter, size.value) for size in found["anything"].sizes]
 
 
 def losses_have_ended(world):

@@ -12,7 +12,6 @@ from everyway.automatic.frontier.knowledge.implications import (
     is_held,
     open_promises,
 )
-from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.growth.parts import Growth
 from everyway.explorer.growth.probe import MAX_SECONDS, probe_growth, with_room_for_jumps
@@ -72,16 +71,6 @@ def _has_chosen_bound(climb: Climb, growth: Growth) -> bool:
     bounding = climb.evidence.bounding
     name = growth.parts[0].name if growth.parts else growth.name
     return bounding.is_enabled and any(part.name == name for part in bounding.parts)
-
-
-def growth_by_duplicates(climb: Climb) -> Growth | None:
-    """Return the field that each duplicate changes, if that has ended a search with any number of them."""
-    for config, growth in climb.history.growth.items():
-        if climb.evidence.space.level(
-            "duplicates", config
-        ) == ANY and climb.evidence.space.has_default_parameters(config):
-            return growth
-    return None
 
 
 def skipped_faults(evidence: Evidence) -> tuple[str, ...]:
