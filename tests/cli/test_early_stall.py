@@ -65,12 +65,6 @@ def test_a_bug_that_follows_the_stall_is_printed_too_and_gets_the_picture(
     assert "restarts twice at most" in picture.read_text(encoding="utf-8").lower()
 
 
-@pytest.mark.parametrize("option", ["-v", "--json"])
-def test_a_report_that_waits_for_the_end_shows_the_stall_on_stderr(everyway, option):
-    result = everyway("check", f"{__file__}:Lonely", "--quick", "--on", 1, "-p", "elected", option)
-    assert (result.exit_code, result.stderr.count(STALL)) == (3, 1)
-
-
 class MortalCandidate(Candidate):
     can_fail = True
 

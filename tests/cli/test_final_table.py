@@ -123,9 +123,10 @@ def test_the_ending_names_only_the_smallest_declared_limit(everyway):
     )
 
 
-def test_a_quick_search_in_a_pipe_says_once_that_every_cell_has_an_answer(everyway, monkeypatch):
-    monkeypatch.setattr("everyway.cli.automatic_search.TABLE_NOTE_WORK", 0)
+def test_a_quick_search_in_a_pipe_says_once_that_it_has_found_no_bug(everyway, monkeypatch):
+    monkeypatch.setattr("everyway.cli.automatic_search.FIRST_NOTE_WORK", 0)
     result = everyway("check", f"{__file__}:Group", "--on", 1, "--quick", "-p", "several")
-    assert " ".join(result.stderr.split()) == (
-        "so far no bug under single faults. The search goes on; Ctrl-C prints the table now"
+    assert re.fullmatch(
+        r"so far no bug found in \d+ checks?\. The search goes on; Ctrl-C ends it",
+        " ".join(result.stderr.split()),
     )

@@ -160,7 +160,7 @@ def test_a_written_test_fails_and_keeps_the_bound(name, tmp_path):
 
 
 def test_a_stall_is_announced_and_has_its_own_cell(monkeypatch):
-    monkeypatch.setattr("everyway.cli.automatic_search.GROWTH_NOTE_WORK", 0)
+    monkeypatch.setattr("everyway.cli.automatic_search.FIRST_NOTE_WORK", 0)
     result = CliRunner().invoke(app, ["check", f"{FILES['lockout']}:Wrong", "--quick", "--on=1", "--json"])
     assert result.stderr.count("a run makes no progress towards") == 1
     assert json.loads(result.stdout)["promises"][0]["by_fault"]["losses"] == {"survives": 0, "stalls_at": 1}

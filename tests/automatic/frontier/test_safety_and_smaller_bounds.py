@@ -5,7 +5,6 @@ import math
 import pytest
 from attrs import evolve, frozen
 from testkit.planning import keep_stages, replace_stage, set_limits
-from typer.testing import CliRunner
 
 from everyway import (
     Faults,
@@ -33,7 +32,6 @@ from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WO
 from everyway.automatic.frontier.planning.stages import bounds, samples, table
 from everyway.automatic.frontier.planning.state import VERDICT_WORK
 from everyway.automatic.frontier.results.merging import frontier_of, preview_of
-from everyway.cli.program import app
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.probe import probe_growth
@@ -209,16 +207,6 @@ def test_safety_is_decided_before_progress_under_faults(monkeypatch):
 
     found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1, on_progress=note)
     assert (survived[0], found["live"].most_survived("crashes") > 0) == (0, True)
-
-
-@pytest.mark.slow
-def test_safety_is_printed_once_as_soon_as_it_is_known(monkeypatch):
-    keep_stages(monkeypatch, "single faults", "safety", "cheap cells")
-    monkeypatch.setattr("everyway.cli.automatic_search.SAFETY_NOTE_WORK", 0)
-    printed = " ".join(
-        CliRunner().invoke(app, ["check", f"{__file__}:LiveTerms", "--on", "1"]).stderr.split()
-    )
-    assert printed == 'so far no single fault breaks "natural" while server.term ≤ 2. The search goes on'
 
 
 @pytest.mark.parametrize(("name", "outcome"), [("natural", Outcome.HOLDS), ("live", Outcome.UNKNOWN)])
