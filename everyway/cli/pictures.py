@@ -14,7 +14,7 @@ import typer
 
 from everyway.answer.answer import answer_of
 from everyway.answer.record import CheckRecord
-from everyway.explorer import Check, Outcome, Statistics
+from everyway.explorer import Check, Outcome
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import UsageError
 from everyway.support.output_files import write_file, write_python
@@ -116,17 +116,12 @@ def save_pictures(report: CheckRecord, options: PictureOptions, *, silent: bool)
     if not (options.diagram or options.graph):
         return
     trace = answer_of(report).pictured_run(with_way_out=bool(options.graph))
-    for line in save_trace_pictures(report.check, trace, options, report.statistics):
+    for line in save_trace_pictures(report.check, trace, options):
         if not silent:
             typer.echo(printable(line), file=results())
 
 
-def save_trace_pictures(
-    check: Check,
-    trace: Trace | None,
-    options: PictureOptions,
-    statistics: Statistics | None = None,
-) -> list[str]:
+def save_trace_pictures(check: Check, trace: Trace | None, options: PictureOptions) -> list[str]:
     """Save the requested pictures of a check and its run, if it has one; return the lines that announce them."""
     from everyway.counterexamples.drawing.render import save
 
@@ -139,7 +134,7 @@ def save_trace_pictures(
     if options.diagram and not lines:
         typer.echo(NOTHING_TO_DRAW, err=True)
     for path in options.graph:
-        lines += _save_graph(check, trace, path, _theme(options), statistics)
+        lines += _save_graph(check, trace, path, _theme(options))
     return lines
 
 
@@ -151,14 +146,12 @@ def _describe_run(trace: Trace) -> str:
     return f"{kind} for '{trace.property}'"
 
 
-def _save_graph(
-    check: Check, trace: Trace | None, path: Path, theme: ThemeName, statistics: Statistics | None
-) -> list[str]:
+def _save_graph(check: Check, trace: Trace | None, path: Path, theme: ThemeName) -> list[str]:
     from everyway.api.views.state_graph import save_state_graph
     from everyway.counterexamples.drawing.stategraph import NotDrawable
 
     try:
-        return [f"saved {path}: {save_state_graph(check, trace, path, theme, statistics)}"]
+        return [f"saved {path}: {save_state_graph(check, trace, path, theme)}"]
     except NotDrawable as reason:
         typer.echo(printable(f"nothing to draw: there is no counterexample, and {reason}."), err=True)
         return []
