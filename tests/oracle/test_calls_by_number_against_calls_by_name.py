@@ -103,5 +103,5 @@ def test_numbers_mean_the_same_as_names(choices):
         assert calls.at_work == tuple(
             named.open.index(name) if name in named.open else None for name in named.at_work
         )
-    assert calls.(0).open == ()
+    assert calls.hung_up_by(0).open == ()
     assert calls.abandoned().at_work == ()
