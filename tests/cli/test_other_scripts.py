@@ -1,4 +1,4 @@
-"""A model's own words survive in any script, or a warning says that they do not."""
+"""A model's own words survive in any script."""
 
 import io
 
@@ -44,13 +44,9 @@ def png_of(text):
     )
 
 
-def test_a_png_warns_exactly_if_it_cannot_tell_two_names_apart(caplog):
-    assert (png_of("张三") == png_of("李四")) == ("no installed font has 张 三," in caplog.text)
-
-
-def test_the_symbols_of_pictures_need_no_other_font(caplog):
-    png_of("é → ≤ · … “”\N{NO-BREAK SPACE}")
-    assert caplog.messages == []
+def test_a_png_tells_the_symbols_of_pictures_apart():
+    symbols = "é→≤·…“”"
+    assert len(set(map(png_of, symbols))) == len(symbols)
 
 
 @pytest.mark.parametrize("escaped", [canvas.escaped, digraph.escaped])

@@ -3,6 +3,7 @@
 import re
 import shutil
 import subprocess
+import zlib
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -12,7 +13,7 @@ from typer.testing import CliRunner
 
 from everyway.cli.program import app
 from everyway.counterexamples.drawing.canvas import FONTS, escaped, size_of
-from everyway.counterexamples.drawing.raster import _scanlines, rasterize
+from everyway.counterexamples.drawing.raster import rasterize
 from everyway.counterexamples.wording.metrics import text_width
 
 PICTURES = Path(__file__).parents[2] / "docs/pictures"
@@ -33,7 +34,7 @@ STALE_READ = """{:process 0, :type :invoke, :f :write, :value 1}
 
 
 def resvg(svg):
-    return rasterize(svg, 0.25, system_fonts=False)
+    return rasterize(svg, 0.25)
 
 
 def librsvg(svg):
@@ -48,7 +49,7 @@ each_renderer = pytest.mark.parametrize("render", [resvg, librsvg])
 
 def assert_is_light(svg, render):
     png = render(svg)
-    _filter, *first_pixel = _scanlines(png)[:4]
+    _filter, *first_pixel = zlib.decompressobj().decompress(png.partition(b"IDAT")[2], 4)
     assert first_pixel == [255, 255, 255]
     unstyled, sheets = re.subn("<style>.*</style>", "", svg)
     assert (sheets, render(unstyled)) == (1, png)
