@@ -29,7 +29,7 @@ from everyway.api.recheck import recheck_command
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.cli.program import app
-from everyway.explorer.control.bottleneck import Bottleneck
+from everyway.explorer.control.bottleneck import BOUND_MESSAGES, Bottleneck
 from everyway.explorer.safeguards.stalls import examination, long_partitions
 from everyway.reports.brief_json import report_in_brief
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
@@ -222,7 +222,7 @@ def test_an_ending_is_the_same_by_every_route(monkeypatch, capsys, ending, route
 def test_the_advice_on_memory_names_the_checkpoint_only_if_a_link_has_many_values(is_saved, is_link):
     report = evolve(check(Once(), losses=0, max_states=2), stopped_by="max_memory")
     report.statistics.is_saved = is_saved
-    report.statistics.bottleneck = Bottleneck("a part", 5_000, (), "", is_link=is_link)
+    report.statistics.bottleneck = Bottleneck("a part", 5_000, BOUND_MESSAGES if is_link else "")
     assert any("--checkpoint" in line for line in answer_of(report).advice()) == (is_saved and is_link)
 
 

@@ -64,10 +64,6 @@ class PropertyTables:
             cached.counted_evaluations for cached in self._caches.values()
         )
 
-    def most_evaluated(self) -> PropertyCache | None:
-        """Return the cache with the most evaluations, if there is any cache."""
-        return max(self._caches.values(), key=lambda cached: cached.evaluations, default=None)
-
     def of_states(self, prop: Property, rows: Rows) -> Numbers:
         """Return a property's result bits for each of some states."""
         return self._answers(prop, [np.ascontiguousarray(rows)])

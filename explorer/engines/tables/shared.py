@@ -80,8 +80,6 @@ class SharedTables:
         self.observer_tables: list[Any] = []
         self.channels: Mapping[Any, int] = {}
         self.awaited: list[Any] = []
-        self.calls: Counter[str] = Counter()
-        """The number of entries that each action has computed in the current encoding."""
         self._runner = ActionRunner(system)
         self._cache = ActionCache(self._runner)
         self._orbits: ActionOrbits | None = None
@@ -141,7 +139,6 @@ class SharedTables:
     def _entry(self, act: Act, known: Mapping[int, int]) -> int:
         """Return the entry for an action, given the value numbers of some cells: its moves, or the next lookup."""
         values = _Cells({place: self.model.parts[place].values[number] for place, number in known.items()})
-        self.calls[act.name] += 1
         # All calls come first, as in ``_find_first_reads``.
         with self.time_limit:
             if self.symmetry is not None and not act.picks:  # it compares the outcomes of all picks together
@@ -249,7 +246,6 @@ class SharedTables:
         if change == FIND_FIRST_READS:
             self._find_first_reads()
             return
-        self.calls.clear()
         if change == MERGE:
             self.variables.elements.clear()
             self.ordinary, self._splitter, self._split_actions = self._whole_sources, None, None

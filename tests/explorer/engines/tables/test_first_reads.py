@@ -76,7 +76,7 @@ class UpgradeInATuple(Shared):
 
 def test_the_advice_for_a_tuple_of_fixed_length_is_to_split_it():
     search = TableSearch(UpgradeInATuple(), limits=Limits(max_states=1_100)).run()
-    assert search.statistics.bottleneck.advice.startswith("declare one variable for each element")
+    assert search.statistics.bottleneck.advice.startswith("split a collection with each()")
 
 
 @frozen

@@ -3,7 +3,7 @@
 import pytest
 from attrs import frozen
 
-from everyway import Limits, Message, Node, Outcome, Protocol, System, always, choice, on
+from everyway import Message, Node, Outcome, Protocol, System, always, choice, on
 from everyway.explorer.engines.tables import property_cache
 from everyway.explorer.engines.tables.arrays import NONE
 from everyway.explorer.engines.tables.caches import result_tree
@@ -69,7 +69,7 @@ def test_a_rare_read_of_the_messages_is_cheap(symmetry):
     rare = always(lambda world: any(peer.published for peer in world) or not world.in_flight(), name="rare")
     search = searched(Gossip(), rare, symmetry=symmetry)
     assert search.verdicts()[0].outcome is Outcome.HOLDS
-    assert search.worker.property_tables.most_evaluated().evaluations < search.statistics.states / 5
+    assert search.worker.property_tables._caches[rare].evaluations < search.statistics.states / 5
 
 
 @pytest.mark.parametrize(("one", "other"), ["AB", "BA"])
@@ -96,13 +96,6 @@ def test_each_node_or_pair_has_its_own_cache(promise, length):
     search = searched(Counters(), promise)
     assert (search.statistics.states, search.verdicts()[0].length) == (10_000, length)
     assert search.worker.property_tables.evaluations < 1_500
-
-
-def test_a_promise_that_no_cache_helps_is_named():
-    total = always(lambda world: sum(node.count for node in world) < 99, name="total")
-    search = searched(Counters(), total, limits=Limits(max_states=2_000))
-    assert str(search.statistics.bottleneck).startswith("the search is slow because of 2,00")
-    assert search.statistics.bottleneck.part == "what 'total' reads"
 
 
 def test_calls_may_read_in_different_orders():
