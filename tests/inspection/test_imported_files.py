@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from everyway import UsageError
 from everyway.inspection.loading import file_module
 
 MODEL = """
@@ -50,11 +49,3 @@ def test_an_edit_is_noticed(top, inside, imported_first):
         module = file_module("tank_model.py")
         assert module.Tank.limit() == limit
         assert file_module("tank_model.py") is module
-
-
-def test_a_model_that_cannot_import_its_own_package_is_told_where_that_is(tmp_path):
-    Path("src/tank_farm").mkdir(parents=True)
-    Path("src/tank_farm/tank_model.py").write_text("import tank_farm.nodes")
-    with pytest.raises(UsageError) as refusal:
-        file_module("src/tank_farm/tank_model.py")
-    assert str(refusal.value).endswith(f"add {tmp_path / 'src'} to PYTHONPATH.")

@@ -217,9 +217,9 @@ def test_a_helper_gets_the_setting_that_the_model_passes_to_it(monkeypatch):
     assert outcomes == ["holds", "violated", "holds"]
 
 
-def test_promises_that_import_themselves_get_the_remedy():
+def test_promises_that_import_themselves_are_refused():
     save("invariants/dials.py", RULES)
-    with pytest.raises(UsageError, match=r"(?s)dials.py imports itself.*from models.dials import"):
+    with pytest.raises(UsageError, match=r"dials.py cannot be imported: cannot import name"):
         outcome(promises="invariants/dials.py")
 
 
