@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from attrs import evolve
@@ -23,6 +24,7 @@ from everyway.language.semantics.polls import MAX_COPIES
 from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.system import System
 from everyway.language.transition_system import fault_assumptions, fault_budgets, with_bound
+from everyway.support.errors import UsageError
 
 MAX_OTHER_RUNS = 3
 
@@ -46,7 +48,8 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
     if not (exceeded or undecided):
         bounded = check.with_added_bound(frontier.smallest_bound | check.bound)
         for kind, promises in list(frontier.open_cells.items())[:1]:
-            yield _cell_command(bounded, model, kind, promises)
+            with suppress(UsageError):  # such as too many nodes for a partition, which the report states
+                yield _cell_command(bounded, model, kind, promises)
         return
     if exceeded:
         yield command_of(
