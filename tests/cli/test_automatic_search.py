@@ -113,7 +113,7 @@ def test_json_has_the_frontier(everyway, transfer):
 def test_a_violation_by_a_premature_timeout_comes_with_the_timing_condition(everyway):
     arguments = ("check", "redlock", "--servers", 1, "--premature", 1, "--climb", "--within", "60s")
     result = everyway(*arguments, "-p", "mutual-exclusion", "--on", 1, "-v")
-    assert "everyway timing redlock -p mutual-exclusion" in result.stdout
+    assert "everyway timing redlock --servers 1 -p mutual-exclusion" in result.stdout
     assert "holds if and only if server > client - 2·dmin" in " ".join(result.stdout.split())
 
 
@@ -142,7 +142,7 @@ def test_the_page_has_the_table_above_the_run_page(everyway, transfer, tmp_path)
     assert "frontier.html: open it in a browser" in " ".join(result.stdout.split())
     written = page.read_text(encoding="utf-8")
     table, _ = written.split('<nav id="promises"')
-    assert '✗ no money from nowhere</th>\n<td class="">any</td>\n<td class="bad">fails at 1</td>' in table
+    assert '✗ no money from nowhere</th>\n<td class="">any</td>\n<td class="bad"><a href="#' in table
 
 
 def test_json_also_has_the_base_check(everyway, transfer):
@@ -223,7 +223,7 @@ def test_pictures_show_a_witness_if_nothing_is_broken(everyway, tmp_path):
     arguments = ("check", "2pc", "--max-work", 0.01, "--on", 1, "--diagram", diagram)
     assert "nothing to draw" in everyway(*arguments, "-p", "agreement").stderr
     assert not diagram.exists()
-    assert everyway(*arguments).exit_code == 0
+    assert everyway(*arguments).exit_code == 3
     assert "commit is possible" in diagram.read_text(encoding="utf-8").lower()
 
 

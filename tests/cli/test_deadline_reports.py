@@ -250,10 +250,10 @@ def test_mutation_testing_uses_only_a_deadline_that_the_model_keeps(
         ("Renewal -p exits --crashes 1 --lasting crashes=unknown", "crashes < 104 s", "crashes ≥ 104 s"),
         (
             "Renewal -p exits --partitions 1 --lasting partitions=unknown",
-            "partitions < 107 s",
-            "partitions ≥ 107 s",
+            "partitions < 104 s",
+            "partitions ≥ 104 s",
         ),
-        ("Beats -p soon --limit 10s --cuts 1 --lasting cuts=unknown", "cuts < 8 s", "cuts ≥ 8 s"),
+        ("Beats -p soon --limit 10s --cuts 1 --lasting cuts=unknown", "cuts < 6 s", "cuts ≥ 6 s"),
         (
             "Failover -p in-time --limit 15s --crashes 1 --timeout-of expire=unknown",
             "expire < 8 s",

@@ -98,7 +98,8 @@ def test_a_known_limit_of_the_library_has_no_run_if_most_nodes_are_down(
 def test_a_bug_that_follows_a_known_limit_is_drawn(everyway, monkeypatch, is_known_wrong, drawn):
     monkeypatch.setattr("everyway.explorer.check.Check.is_of_library_model", True)
     monkeypatch.setattr(
-        "everyway.cli.frontier_summary.explain_variant", lambda _: Explanation("", is_known_wrong)
+        "everyway.counterexamples.explaining.explanation.explain_variant",
+        lambda _: Explanation("", is_known_wrong),
     )
     text = report(everyway, "all up", "few")
     assert re.findall(r"^(.*): violated ", text, re.MULTILINE) == drawn

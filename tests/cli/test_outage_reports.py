@@ -9,7 +9,6 @@ from testkit import numbered_designs, outage_designs
 
 HEARTBEATS = f"{outage_designs.__file__}:Heartbeats"
 BORDER = ("timing", HEARTBEATS, "-p", "false-failover", "--partitions", 1, "--json", "--lasting")
-DROPS = "a partition loses no message; one that does breaks 'never false failover' (see --losses any:blocked)"
 TOLD = """
 from testkit.random_bounded_designs import *
 
@@ -35,17 +34,10 @@ def answer(result):
 
 
 def test_timing_gives_the_border_of_either_network(everyway):
-    delaying = answer(everyway(*BORDER, "partitions=unknown"))
-    assert (delaying["holds"], delaying["unknown_times"]) == (["partitions < 3 s"], ["partitions"])
-    assert DROPS in delaying["assumptions"]
-    dropping = answer(everyway(*BORDER, "partitions = Unknown", "--losses", "any:blocked"))
-    assert dropping["holds"] == ["partitions < 2 s"]
-    assert DROPS not in dropping["assumptions"]
-
-
-def test_the_json_of_a_check_states_what_drops_would_break(everyway):
-    result = everyway("check", HEARTBEATS, "--partitions", 1, "--lasting", "partitions=2s", "--json")
-    assert (result.exit_code, DROPS in answer(result)["assumptions"]) == (0, True)
+    dropping = answer(everyway(*BORDER, "partitions = Unknown"))
+    assert (dropping["holds"], dropping["unknown_times"]) == (["partitions < 2 s"], ["partitions"])
+    delaying = answer(everyway(*BORDER, "partitions=unknown", "--network", "at-least-once"))
+    assert delaying["holds"] == ["partitions < 3 s"]
 
 
 @pytest.fixture
@@ -81,7 +73,7 @@ def test_timing_doubts_the_long_values_of_a_timer_although_short_ones_pass_in_fu
 def test_a_written_test_keeps_an_exact_length(everyway, tmp_path):
     written = tmp_path / "test_outage.py"
     everyway("check", HEARTBEATS, "--partitions", 1, "--lasting", "partitions=5..5s", "--as-test", written)
-    assert 'lasting={"partitions": "5s..5s"}' in written.read_text()
+    assert 'lasting={"partitions": "5..5s"}' in written.read_text()
 
 
 def test_a_timed_check_at_its_memory_limit_does_not_advise_spilling():

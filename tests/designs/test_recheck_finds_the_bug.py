@@ -80,7 +80,7 @@ def test_a_bug_that_only_a_sample_reaches_gets_a_command_that_finds_it(tmp_path)
 def test_the_automatic_search_is_repeated_without_its_output_if_no_single_check_finds_the_bug(
     monkeypatch, tmp_path
 ):
-    monkeypatch.setattr("everyway.reports.frontier_wording.finding_again", lambda *_: None)
+    monkeypatch.setattr("everyway.api.recheck.finding_again", lambda *_: None)
     words = ["2pc", "--crashes=1", "-p", "non-blocking", "--max-work=0.1"]
     assert failing_recheck(*words, f"--diagram={tmp_path}/run.svg") == ["check", *words, "--on=1"]
 

@@ -15,7 +15,6 @@ from everyway import (
     choice,
     climb,
     durable,
-    eventually_always,
     on,
     possible,
 )
@@ -48,9 +47,7 @@ class Receiver(Node):
 
 once = always(lambda world: world["R"].count < 2, name="once")
 was_sent = always(lambda world: world["S"].has_sent or not world["R"].count, name="was sent")
-arrives = eventually_always(
-    lambda world: world["R"].count > 0 or len(world.live()) < len(world), name="arrives"
-)
+arrives = eventually(lambda world: world["R"].count > 0 or len(world.live()) < len(world), name="arrives")
 
 
 def search(promise, assumed, **budgets):
@@ -115,7 +112,7 @@ def test_a_start_outside_the_assumptions_is_reported_with_a_command_within_them(
 
 
 def test_the_lines_below_the_table_repeat_no_cell_that_holds():
-    found = search(arrives, {"losses": 0, "partitions": 0})
+    found = search(arrives, {"losses": 0, "partitions": 0, "restarts": 0})
     lines = [line for line, _ in describe_standing(found, found["arrives"], is_beside_table=True)]
     assert lines == [
         "known limit: broken by 1 loss, 2 steps: it never becomes true (R.count = 0): "

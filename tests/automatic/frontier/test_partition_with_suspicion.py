@@ -1,4 +1,4 @@
-"""A partition or a cut causes suspicions by itself, so a quick search finds a split brain with one fault."""
+"""A quick search finds a split brain. After a cut it needs a false suspicion, because one link still works."""
 
 import math
 
@@ -48,7 +48,9 @@ class WithCuts(Failover):
     assumes = (assume(losses=0, duplicates=0, partitions=0, cuts=1),)
 
 
-@pytest.mark.parametrize(("model", "separation"), [(Failover, "partitions"), (WithCuts, "cuts")])
-def test_a_quick_search_finds_the_split_brain(model, separation):
+@pytest.mark.parametrize(
+    ("model", "faults"), [(Failover, {"partitions": 1}), (WithCuts, {"cuts": 1, "suspicions": 1})]
+)
+def test_a_quick_search_finds_the_split_brain(model, faults):
     found = climb(model(), within=math.inf, max_work=30, workers=1, quick=True, stop_at_bug=True)
-    assert [dict(bug.combination.faults) for bug in found.mistakes] == [{separation: 1}]
+    assert [dict(bug.combination.faults) for bug in found.mistakes] == [faults]

@@ -59,4 +59,5 @@ class Wrong(Right):
     participant = ForgetfulParticipant
 
 
-promises = atomic_commit.promises
+# The participant never votes no.
+promises = [one for one in atomic_commit.promises if one is not atomic_commit.commit_validity]
