@@ -9,7 +9,8 @@ from attrs import frozen
 
 from everyway.answer.case import case_of
 from everyway.answer.shown_breaks import break_to_show
-from everyway.explorer import Outcome
+from everyway.counterexamples.explaining.headline import describe_variant
+from everyway.explorer import Check, Outcome
 from everyway.explorer.conclusion.bound_trial import assumes_endless_traffic
 from everyway.explorer.control.memory import limiting_setting
 from everyway.explorer.control.stop_reason import StopReason
@@ -24,7 +25,6 @@ from everyway.support.naming import enumerated
 from .dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 from .record import CheckRecord
 from .repair_advice import advise_on_failure, describe_recovery
-from .wrong_variants import describe_missed_bug
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Break, Frontier
@@ -37,7 +37,7 @@ _SIZE_LIMITS = (StopReason.MAX_STATES, StopReason.MAX_SECONDS, StopReason.MAX_ME
 def advise_on_check(report: CheckRecord, *, in_python: bool) -> list[str]:
     """Return the advice after a single check. This may run small further checks."""
     if report.outcome is Outcome.HOLDS:
-        return describe_missed_bug(model_of(report.system))
+        return describe_missed_bug(report.check)
     lines = [
         *_LimitAdvice(in_python).advise_on_search(report),
         *advise_on_failure(report, in_python=in_python),
@@ -58,7 +58,7 @@ def advise_on_frontier(frontier: Frontier) -> list[str]:
     if frontier.open_cells and not frontier.mistakes:
         lines.append(f"--within 10m, or one check for each open cell: {_describe_open_cells(frontier)}")
     if frontier.outcome is Outcome.HOLDS:
-        lines += describe_missed_bug(model_of(frontier.check.system))
+        lines += describe_missed_bug(frontier.check)
     return lines
 
 
@@ -67,6 +67,13 @@ def _describe_open_cells(frontier: Frontier) -> str:
     for kind, names in frontier.open_cells.items():
         kinds.setdefault(enumerated([f'"{name}"' for name in names]), []).append(FAULTS[kind].plural)
     return "; ".join(f"{names} under {enumerated(faults)}" for names, faults in kinds.items())
+
+
+def describe_missed_bug(check: Check) -> list[str]:
+    """Return the advice for a check that has passed, if the model is a wrong variant of the library."""
+    _, is_wrong = describe_variant(model_of(check.system))
+    text = "this variant is wrong, but its bug lies outside what was checked: try all promises, more faults or sizes"
+    return [text] if is_wrong and check.is_of_library_model else []
 
 
 def recovery_lines(frontier: Frontier) -> list[str]:

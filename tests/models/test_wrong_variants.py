@@ -1,16 +1,86 @@
-"""A pass of a wrong variant names options, and these show its bug."""
-
-import shutil
+"""Each wrong variant of the library has a bug, and a check that misses it says so."""
 
 import pytest
 from typer.testing import CliRunner
 
-from everyway.answer.wrong_variants import NO_FAULTS, OPTIONS, describe_missed_bug, options_showing_bug
+from everyway.answer.advice import describe_missed_bug
 from everyway.cli.program import app
-from everyway.models import paxos, saga
+from everyway.explorer import Check
+from everyway.models import paxos
 from everyway.support.catalogue import PLACES, model
-from everyway.testing import load_module
 
+NO_FAULTS = "--crashes 0"
+_RESTART = "--crashes 1 --restarts 1"
+_KAFKA_LOSS = "-p no-acknowledged-record-is-lost"
+OPTIONS = {
+    "2pc": {
+        "abort-after-yes": "--losses 1 -p agreement",
+        "commit-after-yes": "--losses 1 -p agreement",
+        "coordinator-log-lost": f"{_RESTART} -p agreement",
+        "participant-log-lost": f"{_RESTART} -p agreement",
+    },
+    "abd": {
+        "forget-on-crash": f"{_RESTART} -p linearizable",
+        "no-tie-break": f"--reads 2 {NO_FAULTS} -p linearizable",
+    },
+    "acid": {"volatile-log": f"{_RESTART} -p durability"},
+    "alternating-bit": {
+        "no-bit": "--losses 1",
+        "no-bit-in-acknowledgements": "--duplicates 1",
+        "reordering": "--duplicates 1",
+        "no-retransmission": "--losses 1",
+    },
+    "base-store": {"no-anti-entropy": "--losses 1 -p eventual"},
+    "chain-replication": {
+        "read-at-head": "--crashes 1:server -p linearizable",
+        "no-resend": "--crashes 1:server -p available",
+    },
+    "election": {"forgotten-votes": f"{_RESTART} -p two-are-elected"},
+    "kafka-isr": {
+        "high-watermark-truncation": f"--records 1 --crashes 2 --restarts 1 {_KAFKA_LOSS}",
+        "unclean-election": f"--records 1 --crashes 2 --restarts 1 {_KAFKA_LOSS}",
+        "leader-acknowledges": f"--crashes 1 {_KAFKA_LOSS}",
+        "pending-not-counted": f"--records 1 --crashes 2 --restarts 1 {_KAFKA_LOSS}",
+    },
+    "leader-workers": {
+        "state-lost": "--crashes 1:leader -p exactly-once",
+        "no-state-transfer": "--leaders 3 --tasks 1 --crashes 2:leader -p exactly-once",
+        "notes-without-epochs": "--leaders 3 --tasks 1 --crashes 2:leader -p exactly-once",
+    },
+    "lease-lock": {
+        "forget-on-crash": "--crashes 1:L --restarts 1 -p no-stale-write",
+        "no-lease": "--crashes 1:client -p everybody-ends",
+    },
+    "multi-paxos": {
+        "reuse-own": f"--acceptors 2 {NO_FAULTS}",
+        "skip-gap": f"--acceptors 2 {NO_FAULTS}",
+        "overwrites-with-no-op": f"--acceptors 2 {NO_FAULTS}",
+    },
+    "outbox": {
+        "noted-separately": f"{_RESTART} -p exactly-once",
+        "volatile-broker": f"{_RESTART} -p no-loss",
+        "database-first": f"{_RESTART} -p eventual",
+    },
+    "paxos": {
+        "adopt-lowest": f"--proposers 3 --learners 0 {NO_FAULTS} -p agreement",
+        "no-promise-on-accept": f"--proposers 3 --learners 0 {NO_FAULTS} -p agreement",
+        "forget-on-crash": f"{_RESTART} -p agreement",
+        "reuse-number": f"{_RESTART} -p one-value-per-number",
+    },
+    "pn-counter": {"sum-merge": f"--replicas 2 --updates 1 {NO_FAULTS}"},
+    "raft": {
+        "volatile-vote": f"{_RESTART} -p election-safety",
+        "volatile-log": f"{_RESTART} -p leader-completeness",
+        "commit-old-terms": f"{NO_FAULTS} -p leader-completeness",
+    },
+    "redlock": {"no-elapsed-check": "--servers 1 --partitions 1 -p mutual-exclusion"},
+    "saga": {
+        "fire-and-forget": "--losses 1",
+        "volatile-log": "--crashes 1:O --restarts 1",
+        "not-idempotent": "--losses 1",
+    },
+}
+"""The options by model and variant, where ``NO_FAULTS`` does not show the bug, or only after a long search."""
 WRONG = [
     (name, variant)
     for name in PLACES
@@ -28,35 +98,19 @@ def test_only_wrong_variants_are_listed():
     assert set(LISTED) <= set(WRONG)
 
 
-def test_each_wrong_variant_has_options():
-    assert [one for one in WRONG if not options_showing_bug(model(one[0]).variants()[one[1]]())] == []
-
-
 @pytest.mark.slow
-def test_a_pass_names_the_options():
+def test_a_pass_says_that_it_has_missed_the_bug():
     result = CliRunner().invoke(app, ["check", "2pc", "--variant", "abort-after-yes", "--crashes", "0"])
     assert result.exit_code == 0
-    assert "to see its bug, use only these options: --losses 1 -p agreement" in " ".join(
-        result.stdout.split()
-    )
-
-
-def test_a_copy_gets_the_options_of_its_original(tmp_path):
-    copy = load_module(shutil.copy(saga.__file__, tmp_path / "mine.py"))
-    (advice,) = describe_missed_bug(copy.Saga.variants()["volatile-log"]())
-    assert advice == (
-        "the library's version of this variant is wrong; to see its bug, use only these options: "
-        "--crashes 1:O --restarts 1"
-    )
-    assert describe_missed_bug(copy.Saga()) == []
+    assert "this variant is wrong, but its bug lies outside" in " ".join(result.stdout.split())
 
 
 def test_other_models_get_no_advice():
     class Mine(paxos.AdoptLowest):
         """Wrong: in another way."""
 
-    for other in (paxos.Paxos(), paxos.AcceptOnce(), Mine(), object()):
-        assert describe_missed_bug(other) == []
+    for other in (paxos.Paxos(), paxos.AcceptOnce(), Mine()):
+        assert describe_missed_bug(Check.of(other)) == []
 
 
 @pytest.mark.slow
