@@ -47,8 +47,6 @@ class Status(Enum):
     """What a state means for the promise."""
 
     ORDINARY = "ordinary"
-    DOOMED = "doomed"
-    """Every run from here leads to a violation."""
     BAD = "bad"
     SAFE = "safe"
     """No violation is reachable from here."""
@@ -144,10 +142,9 @@ def _add_step(
 
 
 def _state_style(status: Status, colours: Theme, *, is_on_run: bool) -> dict[str, str]:
-    plain, amber = colours.tones["wait" if is_on_run else "idle"], colours.tones["near"]
+    plain = colours.tones["wait" if is_on_run else "idle"]
     fill, edge = {
         Status.ORDINARY: (plain.fill if is_on_run else colours.card, plain.edge),
-        Status.DOOMED: (amber.fill, amber.edge),
         Status.BAD: (colours.glow, colours.fault),
         Status.SAFE: (colours.success_glow, colours.success),
     }[status]

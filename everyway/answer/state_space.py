@@ -19,10 +19,9 @@ from everyway.counterexamples.values.parts import Location, values_of
 from everyway.counterexamples.wording.labels import message_label
 from everyway.counterexamples.wording.sentences import told
 from everyway.explorer import Check
-from everyway.explorer.shrinking.violations import ViolationTest, is_broken_by
+from everyway.explorer.shrinking.violations import ViolationTest
 from everyway.explorer.verdict import Visit
 from everyway.invariants.machinery.property import Property, PropertyKind
-from everyway.language.action import is_fault
 from everyway.language.semantics.runs import system_for_run
 from everyway.language.semantics.timeouts.livelocks import LookaheadLimitError
 from everyway.language.system import System
@@ -58,9 +57,9 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
         with bounded_lookahead(check.system, MAX_STATES):
             space = _enumerate(SearchedSystem(check.system))
         if trace is not None and trace.loop is not None:
-            statuses = dict.fromkeys(trace.states[trace.loop :], Status.BAD)
+            bad = set(trace.states[trace.loop :])
         else:
-            statuses = _statuses(check, space, promises)
+            bad = _violating_states(check, space, promises)
     except NotDrawable:
         raise
     except LookaheadLimitError:
@@ -71,12 +70,12 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
     if len(edges) > MAX_ARROWS:
         raise NotDrawable(f"the whole space exceeds {MAX_ARROWS} arrows")
     states = tuple(
-        GraphState(lines, statuses.get(state, Status.ORDINARY))
+        GraphState(lines, Status.BAD if state in bad else Status.ORDINARY)
         for state, lines in zip(space, _labels(check, space, trace), strict=True)
     )
     scope = f"{subject(check.system)}: all {counted(len(space), 'state')}"
     conditions = check.system.conditions if isinstance(check.system, System) else ""
-    legend = " ".join(_legend(trace, set(statuses.values())))
+    legend = " ".join(_legend(trace, has_bad_states=bool(bad)))
     if trace is None or not trace.is_violation:
         return StateGraph(Frame(scope, notes=(legend,), scope=conditions, is_violation=None), states, edges)
     frame = frame_of(trace)
@@ -114,26 +113,13 @@ def _in_reverse_postorder(space: _Space) -> _Space:
     return {state: space[state] for state in reversed(finished)}
 
 
-def _statuses(check: Check, space: _Space, promises: Sequence[Property]) -> dict[Any, Status]:
-    """Return the bad states, and as a least fixed point the doomed ones, from which every run leads to a violation."""
-    found = {
-        state: Status.BAD
+def _violating_states(check: Check, space: _Space, promises: Sequence[Property]) -> set[Any]:
+    return {
+        state
         for state, promise in itertools.product(space, promises)
         if promise.kind in _STATE_KINDS
         and ViolationTest(check.system, promise).is_violated([Visit(None, state)])
     }
-
-    def is_doomed(state: Any) -> bool:
-        # A fault need not happen, so a run may end where only faults are enabled.
-        must_move = not all(is_fault(action) for action, _ in space[state])
-        return must_move and all(
-            after in found or any(is_broken_by(promise, state, action, after) for promise in promises)
-            for action, after in space[state]
-        )
-
-    while doomed := [state for state in space if state not in found and is_doomed(state)]:
-        found.update(dict.fromkeys(doomed, Status.DOOMED))
-    return found
 
 
 def _edges(check: Check, space: _Space, trace: Trace | None) -> Iterator[GraphEdge]:
@@ -204,15 +190,13 @@ def _describe_state(state: Any, shown: Collection[Location]) -> Iterator[str]:
         yield f"{envelope.sender} → {envelope.to}: {message_label(envelope.message)}"
 
 
-def _legend(trace: Trace | None, statuses: Collection[Status]) -> Iterator[str]:
+def _legend(trace: Trace | None, *, has_bad_states: bool) -> Iterator[str]:
     if trace is not None and trace.steps:
         yield "Thick: the counterexample." if trace.is_violation else f"Thick: a run for “{trace.property}”."
-    if Status.BAD in statuses:
+    if has_bad_states:
         if trace is not None and trace.loop is not None:
             yield "Red: where it stays forever."
         elif trace is not None and trace.is_stuck:
             yield "Red states are stuck."
         else:
             yield "Red states violate a promise."
-    if Status.DOOMED in statuses:
-        yield "Amber states are doomed: every run from them leads to a violation."

@@ -61,7 +61,7 @@ def texts_of(svg):
 @pytest.mark.parametrize(
     ("promise", "coloured"),
     [
-        (NO_RUST, {"keyless": Status.DOOMED, "rusty": Status.BAD}),
+        (NO_RUST, {"rusty": Status.BAD}),
         (
             recoverable(lambda door: door == "open", name="opens"),
             {"keyless": Status.BAD, "rusty": Status.BAD},
@@ -69,7 +69,7 @@ def texts_of(svg):
         (always(lambda door: door in DOOR, name="holds"), {}),
     ],
 )
-def test_all_states_are_drawn_and_the_bad_and_doomed_ones_coloured(promise, coloured):
+def test_all_states_are_drawn_and_the_bad_ones_coloured(promise, coloured):
     statuses = {state.lines[-1]: state.status for state in door_graph(promise).states}
     assert statuses == dict.fromkeys(DOOR, Status.ORDINARY) | coloured
 
