@@ -1,5 +1,7 @@
 """A result is true only if all its promises hold."""
 
+import ast
+
 import pytest
 from attrs import frozen
 
@@ -31,11 +33,13 @@ def test_random_walks_are_never_true():
 
 
 @pytest.mark.parametrize(("model", "faults"), [("3pc", {"partitions": 1}), ("2pc", {"crashes": 1})])
-def test_assert_violated_gives_the_call_that_names_the_violations(model, faults):
+def test_assert_violated_names_the_violations(model, faults):
     with pytest.raises(AssertionError, match="every promise must be violated") as raised:
         assert_violated(model, **faults)
-    call = str(raised.value).splitlines()[-1]
-    assert {verdict.outcome.value for verdict in eval(call).verdicts} == {"violated"}
+    names = ast.literal_eval(str(raised.value).rpartition(": ")[2])
+    assert {verdict.outcome.value for verdict in assert_violated(model, names, **faults).verdicts} == {
+        "violated"
+    }
 
 
 @frozen
