@@ -8,15 +8,17 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, TypeVar, cast
 
 import typer
 
 from everyway.answer.answer import answer_of
 from everyway.answer.record import CheckRecord
 from everyway.explorer import Check, Outcome
+from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import UsageError
+from everyway.support.address_space import describe_lack_of_memory
 from everyway.support.output_files import write_file, write_python
 from everyway.support.printable import printable
 from everyway.support.shell import command_line
@@ -28,6 +30,8 @@ if TYPE_CHECKING:
     from everyway.counterexamples.drawing.theme import ThemeName
     from everyway.counterexamples.trace import Trace
 
+T = TypeVar("T")
+
 NOTHING_TO_DRAW = "nothing to draw: no counterexample was found."
 MIN_DRAWING_SECONDS, DRAWING_SHARE, MAX_DRAWING_SHARE = 4.0, 0.05, 2 / 3
 """Drawing gets these seconds plus a share of the time limit, but no more than the maximum share."""
@@ -38,6 +42,17 @@ def drawing_seconds(max_seconds: float | None) -> float:
     if max_seconds is None or max_seconds == math.inf:
         return 0
     return min(MIN_DRAWING_SECONDS + DRAWING_SHARE * max_seconds, MAX_DRAWING_SHARE * max_seconds)
+
+
+def draw_in_time(draw: Callable[[], T], must_abort: Callable[[], bool], what: str, limit: str) -> T | None:
+    """Draw something, or say that there was no time or memory for it. ``limit`` is the option that sets the time."""
+    try:
+        return run_until(math.inf, draw, must_abort)
+    except AbortedError:
+        typer.echo(f"there was no time left to draw the {what}: raise {limit}.", err=True)
+    except MemoryError as error:
+        typer.echo(f"the {what} could not be drawn: {describe_lack_of_memory(error)}.", err=True)
+    return None
 
 
 def validate_picture_paths(options: PictureOptions) -> None:
@@ -125,16 +140,17 @@ def save_trace_pictures(check: Check, trace: Trace | None, options: PictureOptio
     """Save the requested pictures of a check and its run, if it has one; return the lines that announce them."""
     from everyway.counterexamples.drawing.render import save
 
+    theme = cast("ThemeName", options.theme)  # validate_options has checked it
     lines = []
     for path in options.diagram:
         if trace is not None:
-            save(trace, path, _theme(options))
+            save(trace, path, theme)
             is_known = trace.is_violation and not trace.is_unconfirmed  # the report has its headline
             lines.append(f"saved {path}" if is_known else f"saved {path}: {_describe_run(trace)}")
     if options.diagram and not lines:
         typer.echo(NOTHING_TO_DRAW, err=True)
     for path in options.graph:
-        lines += _save_graph(check, trace, path, _theme(options))
+        lines += _save_graph(check, trace, path, theme)
     return lines
 
 
@@ -155,7 +171,3 @@ def _save_graph(check: Check, trace: Trace | None, path: Path, theme: ThemeName)
     except NotDrawable as reason:
         typer.echo(printable(f"nothing to draw: there is no counterexample, and {reason}."), err=True)
         return []
-
-
-def _theme(options: PictureOptions) -> Any:
-    return options.theme  # validate_options has checked that it names a theme
