@@ -8,9 +8,6 @@ import pytest
 from live_support import connect_redis, outcomes, psycopg, sql
 
 from everyway import Outcome, UsageError
-from everyway.live.actors.cache import _difference
-from everyway.live.actors.messages import Ending, Exit, encode
-from everyway.live.actors.process import CONTROL, ActorReaction
 from everyway.live.redis.store import RedisStore, key_access
 from everyway.live.search.footprint import Mode
 from everyway.testing import CounterexampleFound, NoticeWarning
@@ -257,13 +254,3 @@ def test_waking_without_a_request_is_no_step(live):
 def test_an_answer_that_is_true_whatever_happened_is_an_error(live, answer, message):
     with pytest.raises(UsageError, match=message):
         live.verify({"a": increment}, lambda run: answer(not run.results), on=1)
-
-
-def test_a_difference_in_raw_reactions_is_readable():
-    def reaction(*sent):
-        return ActorReaction((), sent, (), None, is_alive=True)
-
-    ending, goodbye = (CONTROL, encode(Ending(Exit.RETURNED, "7"))), (1, b"X\0\0\0\4")
-    assert _difference(reaction(ending, goodbye), reaction(goodbye)) == "first returned 7 and then went on"
-    query = (1, b"Q\0\0\0\x0dSELECT 1\0")
-    assert _difference(reaction(query), reaction(goodbye)) == "first sent 'SELECT 1' and then '(disconnect)'"

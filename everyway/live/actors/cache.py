@@ -9,18 +9,13 @@ A reaction is trusted once two processes have produced it, which is also what de
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
 from attrs import define, field
 
-from everyway.support.naming import truncate
-
 from ..errors import DivergedError
 from ..events import CallSite
-from ..text import common_length
-from . import messages
-from .process import CONTROL, ActorProcess, ActorReaction, Launcher, Stimulus
+from .process import ActorProcess, ActorReaction, Launcher, Stimulus
 
 MAX_CACHE_BYTES = 16 << 20
 _NODE_BYTES = 800
@@ -115,7 +110,7 @@ class CachedProcess:
         else:
             self._cache.clear()
             raise DivergedError(
-                f"after the same answers, {self._name} {_difference(node.reaction, reaction)}"
+                f"after the same answers, {self._name} did something else, such as sending another header"
             )
         return reaction
 
@@ -128,37 +123,3 @@ class CachedProcess:
         if self._process is not None:
             self._process.kill()
             self._process = None
-
-
-def _difference(first: ActorReaction, second: ActorReaction) -> str:
-    """Return the difference in the raw bytes, for one that the steps do not show, as in a header."""
-    endings = [_ending(one) for one in (first, second)]
-    if endings[0] != endings[1]:
-        return "first {} and then {}".format(*endings)
-    before, after = (
-        _words(b"".join(data for number, data in one.sent if number != CONTROL)) for one in (first, second)
-    )
-    if first.sent == second.sent:
-        return "opened or closed other connections, or set another timer"
-    if before == after:
-        return f"sent other binary values in {_excerpt(before)}" if before else "answered with another value"
-    start = max(0, common_length(before, after) - 40)
-    return f"first sent {_excerpt(before[start:])} and then {_excerpt(after[start:])}"
-
-
-def _ending(reaction: ActorReaction) -> str:
-    for message in messages.decode(dict(reaction.sent).get(CONTROL, b""))[0]:
-        if isinstance(message, messages.Ending):
-            verb = "returned" if message.exit is messages.Exit.RETURNED else "ended with"
-            return f"{verb} {truncate(message.text, 100)}"
-    return "went on"
-
-
-def _words(data: bytes) -> str:
-    """Return the text in some requests, without the framing of PostgreSQL's and Redis's protocols."""
-    data = re.sub(rb"(?s)[A-Zp]\0\0..", b" ", data.replace(b"X\0\0\0\4", b" (disconnect)"))
-    return " ".join(re.sub(rb"[*$]\d+\r\n|[^ -~]", b" ", data).decode().split())
-
-
-def _excerpt(text: str) -> str:
-    return f"'{truncate(text, 100)}'" if text else "nothing"
