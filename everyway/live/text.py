@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import zlib
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 
 from everyway.support.naming import truncate
 
@@ -40,19 +40,6 @@ def excerpt(text: str, others: Iterable[str], length: int) -> str:
         end = place + CONTEXT_CHARACTERS
         shown += text[start:end]
     return shown if end >= len(text) else f"{shown}…"
-
-
-def reveal_differences(line: str, values: Iterable[str], others: Collection[str]) -> str:
-    """Replace the ``values`` that ``format_bytes`` has cut in a line, in their order, by excerpts."""
-    shown, rest = "", line
-    for value in values:
-        if len(value) <= MAX_VALUE_CHARACTERS:
-            continue
-        before, cut, after = rest.partition(truncate(value, MAX_VALUE_CHARACTERS))
-        if cut:
-            shown += before + excerpt(value, others, MAX_VALUE_CHARACTERS)
-            rest = after
-    return shown + rest
 
 
 def format_bytes(data: bytes, *, quote: bool = False, length: int = MAX_VALUE_CHARACTERS) -> str:

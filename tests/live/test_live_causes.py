@@ -218,16 +218,3 @@ def test_two_writes_that_miss_each_other_are_described_once(live):
     description = report.conflicts[0].description
     assert description.count("MERGE") == 2
     assert description.endswith("Step 2 does not see step 1 either.")
-
-
-def test_the_steps_show_where_long_values_of_redis_differ(live):
-    cache = connect_redis(decode_responses=True)
-    cache.set("list", "x" * 500 + ",first")
-
-    def append(name):
-        cache.set("list", f"{cache.get('list')},{name}", ex=60)
-
-    actors = {name: partial(append, name) for name in "ab"}
-    report = explore(live, actors, lambda: cache.get("list").count(",") == 3)
-    schedule = "".join(str(report).partition("The schedule")[2].split())
-    assert [schedule.count(end) for end in (",first", ",first,aEX60", ",first,bEX60")] == [4, 1, 1]

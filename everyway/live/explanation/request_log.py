@@ -11,7 +11,6 @@ from everyway.support.naming import counted, enumerated, truncate
 
 from ..events import LiveEvent
 from ..search.schedule import CLOCK, FAULTS, Move
-from ..text import reveal_differences
 from .conditions import format_row, is_literal
 from .conflict import Conflict
 from .operations import POSTGRES, REDIS, VALUE, Operation, brief, collect_values, operations_of
@@ -79,7 +78,6 @@ class _Describer:
         self._events, self._targets = events, {conflict.target for conflict in conflicts}
         self._callers: dict[tuple[str, str], set[str]] = defaultdict(set)
         self._values = collect_values(operations)
-        self._redis_values = {value for event in events for value in (*_sent(event), *_received(event))}
         for event in events:
             self._callers[event.option.actor, event.source].add(event.call_site.caller)
         for one in operations:
@@ -99,16 +97,14 @@ class _Describer:
     def request(self, event: LiveEvent) -> str:
         """Return the short form of a request."""
         if event.server != POSTGRES:
-            line = truncate(event.request, MAX_COMMAND_CHARACTERS)
-            return reveal_differences(line, _sent(event), self._redis_values)
+            return truncate(event.request, MAX_COMMAND_CHARACTERS)
         important = self._important(event, with_tested=not event.request.upper().startswith("UPDATE"))
         return shorten_statement(event.request, important, self._values)
 
     def answer(self, event: LiveEvent, request: LiveEvent) -> str:
         """Return the short form of an answer. Its ``request`` is an earlier step if it waited for a lock."""
         if event.result is None or not event.result.rows or event.answer.startswith("ERROR"):
-            line = truncate(event.answer, MAX_ANSWER_CHARACTERS)
-            return reveal_differences(line, _received(event), self._redis_values)
+            return truncate(event.answer, MAX_ANSWER_CHARACTERS)
         names = list(event.result.columns)
         for use in table_uses(request.request):
             if use.outputs and len(use.outputs) == len(names):
@@ -179,14 +175,6 @@ class _Describer:
             value = truncate(one.answer, 40) if is_plain else counted(len(one.rows), "row")
         verb = "takes" if one.is_pop else "locks" if one.locks and not one.is_empty else "reads"
         return DataAccess(one.server, subject, verb, value, is_read=True)
-
-
-def _sent(event: LiveEvent) -> list[str]:
-    return [word for call in event.calls for word in call.words]
-
-
-def _received(event: LiveEvent) -> list[str]:
-    return [value for call in event.calls for value in call.reply or ()]
 
 
 def _format_values(operation: Operation, values: dict[str, str], important: set[str]) -> str:
