@@ -8,7 +8,7 @@ import shutil
 import signal
 import subprocess
 import sys
-from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -56,36 +56,22 @@ def relaunch_under_mpi(on: str) -> None:
         return
     beside = Path(sys.executable).with_name("mpiexec")
     program = str(beside) if beside.exists() else shutil.which("mpiexec")
-    if program is None or not _can_load_mpi():
+    if program is None or find_spec("mpi4py") is None:
         raise UsageError(f"MPI is not installed: {install_command('mpi4py', 'mpich')}.")
     from .child_process import own_command
 
     command = [program, "-n", count, *own_command(), *sys.argv[1:]]
     # In its own session mpiexec gets Ctrl-C only from here, and so only once. A second would kill all ranks.
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as started:
-        _if_killed('kill "$0"', str(started.pid))
+        _terminate_if_killed(started.pid)
         for number in (signal.SIGINT, signal.SIGTERM):
             if signal.getsignal(number) is not signal.SIG_IGN:
                 signal.signal(number, lambda *_: started.terminate())
     raise typer.Exit(started.returncode if started.returncode in ALL_CODES else USAGE_ERROR)
 
 
-def _can_load_mpi() -> bool:
-    """Return whether mpi4py finds its library. Otherwise every rank would print the same error."""
-    try:
-        import_module("mpi4py").rc(initialize=False)
-        import_module("mpi4py.MPI")
-    except (ImportError, RuntimeError):
-        return False
-    return True
-
-
-def ranks_of_search(again: str) -> Ranks | None:
-    """Return the ranks of the MPI search, or None if there is only one.
-
-    Args:
-        again: the command that resumes the search; empty without a checkpoint.
-    """
+def ranks_of_search() -> Ranks | None:
+    """Return the ranks of the MPI search, or None if there is only one."""
     from everyway.explorer.engines.large.ranks import Ranks
 
     ranks = Ranks()
@@ -97,7 +83,6 @@ def ranks_of_search(again: str) -> Ranks | None:
     if ranks.count == 1:
         return None
     if ranks.is_first:
-        _advise_if_killed(again, may_be_lost=ranks.here < ranks.count or "SLURM_STEP_ID" in os.environ)
         return ranks
     # Only rank 0 prints and handles Ctrl-C.
     for stream in (1, 2):
@@ -107,25 +92,9 @@ def ranks_of_search(again: str) -> Ranks | None:
     return ranks
 
 
-def _advise_if_killed(again: str, *, may_be_lost: bool) -> None:
-    """Arrange for advice to be printed if this process is killed. MPI kills all ranks when one dies.
-
-    Args:
-        again: the command that resumes the search; empty without a checkpoint.
-        may_be_lost: also print the advice now, because cluster launchers stop forwarding output before they kill.
-    """
-    advice = "Use --checkpoint DIR to make it resumable."
-    if again:
-        advice = f"Resume it with any number of processes:\n{again}"
-    if may_be_lost:
-        typer.echo(f"If one process dies, the search ends. {advice}", err=True)
-    words = f"error: a process died, perhaps out of memory, and the search has ended.\n{advice}"
-    _if_killed('printf "%s\\n" "$0" >&2', words)
-
-
-def _if_killed(script: str, argument: str) -> None:
-    """Start a shell that runs ``script`` if this process dies without running its exit handlers."""
+def _terminate_if_killed(process: int) -> None:
+    """Start a shell that terminates a process if this one dies without running its exit handlers."""
     if shell := shutil.which("sh"):
-        command = [shell, "-c", f"read -r goodbye || {script}", argument]
+        command = [shell, "-c", 'read -r goodbye || kill "$0"', str(process)]
         monitor = subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True)
         atexit.register(monitor.communicate, b"\n")

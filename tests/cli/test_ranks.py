@@ -69,8 +69,6 @@ def test_a_search_resumes_on_any_number_of_ranks_after_one_died(run, monkeypatch
     monkeypatch.setenv("MISHAP", "dies")
     died = run("check counters.py --crashes 0 --on mpi:2 --checkpoint kept")
     assert died.returncode == 2
-    assert "a process died" in died.stderr
-    assert "everyway resume kept" in died.stderr
     monkeypatch.delenv("MISHAP")
     for words, states in (
         ("mpi:1 --max-states 1", 84),
