@@ -214,7 +214,7 @@ def test_the_line_of_the_comma_is_named():
             if not self.is_done:
                 return self.become(is_done=True), self.send("B", Order())
 
-    line = Split.order.__code__.co_firstlineno + 3
+    line = Split.order.__code__.co_firstlineno
     texts = {finding.code: finding.text for finding in check(pair(Split()), ANYTHING).assumptions}
     assert texts["tuple-of-steps"].startswith(f"test_draft_hints.py:{line}: Split.order returns a tuple")
 
