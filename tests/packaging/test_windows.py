@@ -50,11 +50,9 @@ def test_everyway_knows_its_files_in_a_checkout_without_links(tmp_path):
 
 
 @pytest.mark.parametrize("line", ['name = "节点"', "节点 = 1", 'name = f"节点{1}"'])
-def test_a_model_saved_as_gbk_gets_advice(tmp_path, line):
+def test_a_model_saved_as_gbk_is_refused(tmp_path, line):
     (tmp_path / "nodes.py").write_text(f"pass\npass\n{line}\n", encoding="gbk")
-    with pytest.raises(
-        UsageError, match=r"nodes\.py is in another encoding than UTF-8 \(line 3\)\. Save it as UTF-8"
-    ):
+    with pytest.raises(UsageError, match=r"nodes\.py has a syntax error in line 3: (?i:.*utf-8)"):
         check(str(tmp_path / "nodes.py"))
 
 
