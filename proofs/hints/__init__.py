@@ -39,14 +39,5 @@ def hints_for_copy(protocol: Protocol, promise: Property) -> list[Property]:
     return list(module.HINTS.get(promise.name, ()))
 
 
-def related_hint_file(protocol: Protocol, promise: Property) -> str | None:
-    """Return the file with the hints for a promise of the library's model that a protocol copies or extends."""
-    for base in type(protocol).__mro__:
-        name = _hint_module(library_original(base) or base)
-        if name and promise.name in import_module(name).HINTS:
-            return f"{name.replace('.', '/')}.py"
-    return None
-
-
 def _hint_module(cls: type) -> str | None:
     return _MODULES.get(f"{cls.__module__}.{cls.__qualname__}")

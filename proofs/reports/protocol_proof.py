@@ -14,7 +14,6 @@ from everyway.language import Protocol, Timeouts
 from everyway.language.faults import FAULTS
 from everyway.language.model import title_of
 from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, faults_in
-from everyway.proofs.hints import related_hint_file
 from everyway.proofs.protocols.attempt import Attempt, Subject
 from everyway.proofs.protocols.trusted.faults import COVERED, UNCOVERED
 from everyway.proofs.protocols.trusted.paths import format_line
@@ -141,14 +140,6 @@ def unlisted_reason(proof: ProtocolProof) -> str:
 
 def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     """Return what the user can try about a promise that is violated or not proved."""
-    lines = _advice_on_failure(protocol, result)
-    if lines and not result.hints and (file := related_hint_file(protocol, result.promise)):
-        missing = f"The original model's proof needs hints, which are missing here. Adapt those of {file}."
-        return [missing, *lines]
-    return lines
-
-
-def _advice_on_failure(protocol: Protocol, result: PromiseProof) -> list[str]:
     if result.violation is not None:
         if result.outcome is not ProofOutcome.VIOLATED:
             return ["The hint is false. Correct it, or leave it out."]

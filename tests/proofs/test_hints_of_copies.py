@@ -10,7 +10,7 @@ from everyway.proofs import api
 from everyway.proofs.hints import hints_for_copy, supplied_hints
 from everyway.proofs.protocols import prover
 from everyway.proofs.protocols.attempt import Attempt
-from everyway.proofs.reports.protocol_proof import advice, headline
+from everyway.proofs.reports.protocol_proof import headline
 from everyway.testing import assert_proved, load_module
 
 
@@ -48,9 +48,7 @@ def test_hints_that_do_not_fit_are_dropped_and_named(tmp_path, monkeypatch, hint
     protocol = copy_of_paxos(tmp_path).Paxos()
     (result,) = api.prove_protocol(protocol, ["agreement"], checks_first=False).promises
     assert had_hints == [True, False]
-    assert advice(protocol, result)[0].endswith(
-        "missing here. Adapt those of everyway/proofs/hints/paxos.py."
-    )
+    assert result.hints == ()
 
 
 @pytest.mark.slow
