@@ -4,23 +4,19 @@ from __future__ import annotations
 
 import linecache
 import os
-import tokenize
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from attrs import frozen
 
 from everyway.language import NodeId
-from everyway.support.naming import shown, truncate
+from everyway.support.naming import shown
 
 from .messages import Request
 
 Line = tuple[str, int]
 """A file and a line number, which is 0 for a task that has not started."""
-MAX_STATEMENT_LINES = 12
-MAX_STATEMENT_CHARS = 100
 
 
 @frozen
@@ -46,40 +42,11 @@ class Position:
 
 
 def format_line(line: Line) -> str:
-    """Return the file, number and text of a line, continued until the brackets that it opens are closed."""
+    """Return the file, number and text of a line."""
     file, number = line
     if not number:
         return ""
-    rows = [linecache.getline(file, number + offset).strip() + "\n" for offset in range(MAX_STATEMENT_LINES)]
-    return f"{os.path.basename(file)}:{number} {join_statement(rows)}".strip()
-
-
-def join_statement(rows: Sequence[str]) -> str:
-    r"""Return the first row, and those that continue it, as one line.
-
-    >>> join_statement(["n = await get(  # why\n", "'(',\n", "2,\n", ")\n", "return n\n"])
-    "n = await get('(', 2)"
-    """
-    depth, text, end = 0, "", (1, 0)
-    with suppress(tokenize.TokenError, SyntaxError):  # the rows may begin or end within a statement
-        for token in tokenize.generate_tokens(iter(rows).__next__):
-            if token.type in (tokenize.NEWLINE, tokenize.NL) and depth <= 0:
-                break
-            if token.type in (tokenize.NL, tokenize.COMMENT):
-                continue
-            is_bracket = token.type == tokenize.OP and token.string in "()[]{}"
-            closes = is_bracket and token.string in ")]}"
-            if token.start[0] == end[0]:
-                text += rows[end[0] - 1][end[1] : token.start[1]]
-            elif closes:
-                text = text.removesuffix(",")
-            elif not text.endswith(("(", "[", "{")):
-                text += " "
-            text, end = text + token.string.replace("\n", " "), token.end
-            depth += -1 if closes else is_bracket
-    if end[0] == 1:
-        return rows[0].strip()
-    return truncate(text if depth <= 0 else f"{text}…", MAX_STATEMENT_CHARS)
+    return f"{os.path.basename(file)}:{number} {linecache.getline(file, number).strip()}".strip()
 
 
 def moved_task(before: Sequence[Position], after: Sequence[Position]) -> tuple[Position, bool] | None:

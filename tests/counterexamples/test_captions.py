@@ -139,11 +139,9 @@ def test_a_task_that_ends_shows_where_it_returned_or_raised():
     ]
 
 
-def test_a_subtask_that_sleeps_shows_its_own_line_and_a_long_call_all_its_lines():
+def test_a_subtask_that_sleeps_shows_its_own_line():
     async def work(tally):
-        await tally.add(
-            1,  # the first
-        )
+        await tally.add(1)
         await asyncio.sleep(1)
         await tally.add(2)
 
