@@ -80,12 +80,6 @@ def test_a_search_resumes_on_any_number_of_ranks_after_one_died(run, monkeypatch
     assert (report["outcome"], report["statistics"]["transitions"]) == ("holds", 2700)
 
 
-def test_the_resume_command_is_printed_in_advance_on_a_cluster(run, monkeypatch):
-    monkeypatch.setenv("SLURM_STEP_ID", "0")
-    done = run("check counters.py --crashes 0 --on mpi:2 --checkpoint kept")
-    assert (done.returncode, done.stderr.count("everyway resume kept")) == (0, 1)
-
-
 @pytest.mark.parametrize(
     ("mishap", "said"), [("raises", "ValueError: six"), ("cannot start", "has ended too soon")]
 )

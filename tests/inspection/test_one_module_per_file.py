@@ -129,7 +129,7 @@ def test_a_stored_pass_that_may_rest_on_twins_is_checked_again(file, is_repeated
     assert bool(corrections_since(6, asked.system, asked.properties)) == is_repeated
 
 
-def test_a_file_in_utf16_is_refused_with_the_remedy():
+def test_a_file_in_utf16_is_refused():
     Path("dials.py").write_text(MODEL, encoding="utf-16")
     with pytest.raises(UsageError, match=r"dials.py .*null bytes"):
         outcome()

@@ -207,7 +207,7 @@ def test_a_tuple_is_named_if_one_step_only_changes_the_node_and_the_other_only_s
     assert [finding.code for finding in report.assumptions] == codes
 
 
-def test_the_line_of_the_comma_is_named():
+def test_the_handler_with_the_comma_is_named():
     class Split(Client):
         @choice
         def order(self):
