@@ -46,10 +46,6 @@ class ProveCommand(ModelCommand):
         """Print nothing, because a word such as ``paxos`` names a theory here."""
 
 
-def _complete_theorem(incomplete: str) -> list[str]:
-    return [name for name in THEOREMS if name.startswith(incomplete)]
-
-
 @command(
     "prove",
     cls=ProveCommand,
@@ -77,7 +73,6 @@ def prove(
         str | None,
         typer.Argument(
             help="A file with your protocol or theory (path/to/file.py[:Class]), or a theorem. Omit it to list those.",
-            autocompletion=_complete_theorem,
             show_default=False,
             metavar="[FILE or THEOREM]",
         ),

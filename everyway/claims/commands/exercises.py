@@ -24,10 +24,6 @@ _NAMES = 20
 """Columns for the name of an exercise."""
 
 
-def _complete_name(incomplete: str) -> list[str]:
-    return [name for name in ("check", *exercises()) if name.startswith(incomplete)]
-
-
 @command(
     "exercises",
     examples=["everyway exercises", "everyway exercises two-generals", "everyway exercises check"],
@@ -40,7 +36,6 @@ def exercises_command(
         typer.Argument(
             help="An exercise to start; or `check` and the exercises to grade (default: all in this folder).",
             metavar="[NAME | check [NAME]...]",
-            autocompletion=_complete_name,
             show_default=False,
         ),
     ] = None,

@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from everyway.cli.command import command
-from everyway.cli.manual import page, pages, wrap_prose
+from everyway.cli.manual import page, wrap_prose
 from everyway.cli.terminal import console, results
 
 _FIRST_PAGES = """
@@ -23,10 +23,6 @@ The text above has all rules of the language. If you are new, read these pages f
 """Ends the long default text in a terminal, where only the last screen stays visible."""
 
 
-def _pages(incomplete: str) -> list[str]:
-    return [name for name in pages() if name.startswith(incomplete)]
-
-
 @command("learn", examples=["everyway learn", "everyway learn liveness"])
 def learn(
     *,
@@ -35,7 +31,6 @@ def learn(
         typer.Argument(
             help="A page of the manual to print instead of the tutorial.",
             metavar="[PAGE]",
-            autocompletion=_pages,
             show_default=False,
         ),
     ] = "",
