@@ -6,7 +6,6 @@ can be longer than its symbol, so code that wraps or aligns text calls that func
 
 from __future__ import annotations
 
-import codecs
 import sys
 from functools import cache
 
@@ -83,14 +82,3 @@ def runner_encoding() -> str:
 def for_runner(text: str) -> str:
     """Return text for the report of a test run. The runner itself escapes letters that it cannot print."""
     return text if has_symbols(runner_encoding()) else with_ascii_symbols(text)
-
-
-def register_error_handler() -> str:
-    """Register a codec error handler for text that bypasses the console, and return its name."""
-
-    def replace(error: UnicodeError) -> tuple[str, int]:
-        assert isinstance(error, UnicodeEncodeError)
-        return for_encoding(error.object[error.start : error.end], "ascii"), error.end
-
-    codecs.register_error(__name__, replace)
-    return __name__

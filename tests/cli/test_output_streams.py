@@ -9,7 +9,6 @@ import sys
 import pytest
 
 from everyway.cli.terminal import console, deferring_output_errors
-from everyway.support.glyphs import register_error_handler
 
 WINDOWS_PIPE = """
 import errno, io, os, sys
@@ -44,10 +43,6 @@ def test_the_console_replaces_symbols_in_whatever_it_prints(encoding):
     with out.capture() as captured:
         out.print("✓ a ≤ b, ✗ ∀ n, 1 → 2")
     assert captured.get() == "+ a <= b, x forall n, 1 -> 2\n"
-
-
-def test_text_that_bypasses_the_console_keeps_its_meaning():
-    assert "Zoë ≤ 2 張".encode("cp1252", register_error_handler()) == "Zoë <= 2 \\u5f35".encode("cp1252")
 
 
 @pytest.mark.slow
