@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import re
-import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import Literal
@@ -47,7 +45,6 @@ from .findings import print_findings
 from .options import ProofOptions
 
 _SHOWN_LEMMAS, _SHOWN_ROWS = 4, 40
-_SECONDS_BETWEEN_PROGRESS_LINES = 20.0
 _CONDITIONAL_MARK = "~"
 Queries = list[tuple[str, str]]
 
@@ -60,12 +57,12 @@ def prove_model(kind: type, name: str, words: list[str], options: ProofOptions, 
     fixed = _fixed_parameters(kind, words, options.param)
     protocol = build(kind, words, options.param, known)
     queries: Queries = []
-    with _progress(is_quiet=options.json) as show:
+    with spinner("proving") as show:
         settings = Settings(
             fixed=fixed,
             effort=options.effort,
             timeout=TIMEOUT_FACTOR * options.timeout,
-            on_progress=show,
+            on_progress=show or (lambda _: None),
             on_query=queries.append,
             max_memory=memory_of(options.memory),
         )
@@ -106,21 +103,6 @@ def _fixed_parameters(kind: type[Protocol], words: list[str], pairs: list[str]) 
         if name in FAULT_KINDS and name not in fixed:
             raise UsageError(f"a proof covers any number of faults, so it has no --{name}. See --without.")
     return fixed
-
-
-@contextmanager
-def _progress(*, is_quiet: bool) -> Iterator[Callable[[str], None]]:
-    """Show progress beside a spinner or, without a terminal, in a line on stderr now and then."""
-    last_shown = time.monotonic()
-
-    def show_sometimes(words: str) -> None:
-        nonlocal last_shown
-        if not is_quiet and time.monotonic() - last_shown > _SECONDS_BETWEEN_PROGRESS_LINES:
-            last_shown = time.monotonic()
-            typer.echo(printable(words), err=True)
-
-    with spinner("proving") as show:
-        yield show or show_sometimes
 
 
 def proof_suggestion(subject: object, words: Sequence[str]) -> list[str]:
