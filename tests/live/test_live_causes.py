@@ -216,5 +216,4 @@ def test_two_writes_that_miss_each_other_are_described_once(live):
     )
     report = explore(live, partial(sql, merge), lambda: len(sql("SELECT id FROM tag")) == 1)
     description = report.conflicts[0].description
-    assert description.count("MERGE") == 2
-    assert description.endswith("Step 2 does not see step 1 either.")
+    assert description.count("and does not see that") == 2

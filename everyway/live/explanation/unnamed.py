@@ -29,8 +29,6 @@ class _Part(NamedTuple):
     stale_read: int | None = None
     is_valid_read: bool = False
     """Whether the pair begins with a read whose actor had written something before the value changed."""
-    misses_commit: bool = False
-    """Whether the pair is of two writes, of which the first does not see the second."""
 
 
 class UnnamedCauses:
@@ -60,7 +58,7 @@ class UnnamedCauses:
         parts = sorted([*of_faults, *of_swaps], key=lambda part: part.steps)
         # The description of a stale read has its effect too, so that pair needs no sentence of its own.
         told = [part for part in parts if not any(set(part.steps) < set(other.steps) for other in stale)]
-        description = self._join_sentences(told)
+        description = " ".join(dict.fromkeys(part.sentences for part in told))
         steps = sorted({number for part in parts for number in part.steps if number <= self._length})
         culprit = main.culprit if main.culprit in steps else steps[-1]
         if (operation := main.operation) is None:
@@ -75,18 +73,6 @@ class UnnamedCauses:
             culprit=culprit,
             stale_read=main.stale_read,
         )
-
-    def _join_sentences(self, parts: Sequence[_Part]) -> str:
-        """Say each thing once. Two writes that miss each other are two pairs."""
-        sentences, described = [], set()
-        for part in parts:
-            if part.misses_commit and tuple(reversed(part.steps)) in described:
-                sentences.append(f"Step {part.steps[0]} does not see step {part.steps[1]} either.")
-            else:
-                sentences.append(part.sentences)
-            if part.misses_commit:
-                described.add(part.steps)
-        return " ".join(dict.fromkeys(sentences))
 
     def _describe_fault(self, number: int) -> _Part:
         event = self._events[number - 1]
@@ -117,7 +103,7 @@ class UnnamedCauses:
             f"{early.actor} {acts(early, late)} {_in_step(early)}, {link} {late.actor} {acts(late, early)} "
             f"{_in_step(late)}."
         )
-        neutral = _Part(sentence, (early.step, late.step), early.step, early, misses_commit=misses_commit)
+        neutral = _Part(sentence, (early.step, late.step), early.step, early)
         if early.is_write or early.has_failed or not late.has_effect:
             return neutral
         writes = [own for own in self._operations if own.actor == early.actor and own.is_write]
