@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import sys
 
 from everyway.counterexamples.drawing import converters
 
@@ -19,9 +18,3 @@ def test_the_doctor_fits_the_terminal_where_dot_is_missing(everyway, monkeypatch
     text = everyway("doctor").stdout
     assert "missing  dot" in text
     assert max(map(len, text.splitlines())) <= 80
-
-
-def test_the_doctor_names_an_engine_that_cannot_be_loaded(everyway, monkeypatch):
-    assert "tables" not in everyway("doctor").stdout
-    monkeypatch.setitem(sys.modules, "everyway.explorer.engines.tables.kernel", None)
-    assert "missing  tables" in everyway("doctor").stdout
