@@ -98,11 +98,7 @@ def advice_on_mismatch(left: Operand, right: Operand) -> str:
     if Node in kinds and kinds.isdisjoint(_COLLECTIONS):
         if str in kinds:
             return "A node's name is node.id, and world[name] is the node"
-        return (
-            "Messages are in world.in_flight(), and nodes in world.nodes()"
-            if Message in kinds
-            else "Compare one of the node's fields"
-        )
+        return "Compare one of the node's fields"
     enums = [
         cls
         for one in sorted((left, right), key=lambda one: one.is_fixed)
@@ -117,8 +113,6 @@ def advice_on_mismatch(left: Operand, right: Operand) -> str:
     if Message in kinds:
         return "Write isinstance(..., cls), or compare one of its fields"
     if kinds & _COLLECTIONS:
-        if bool in (*left.classes, *right.classes):
-            return "Apply any(...), all(...) or bool(...) to the collection"
         if kinds - {NoneType} <= _COLLECTIONS:
             return "Convert one side to the type of the other"
         return "Use len(...) for its size" if Number in kinds else "Use 'in' to look for an item"
