@@ -207,7 +207,7 @@ def test_a_stale_read_through_a_view_is_told_from_the_valid_one(live):
     assert f"{reader} reads free = 1 from seats" in conflict.description
 
 
-def test_two_writes_that_miss_each_other_are_described_once(live):
+def test_two_writes_that_miss_each_other_are_both_described(live):
     sql("CREATE TABLE tag (id int)")
     if int(sql("SHOW server_version_num")[0][0]) < 150000:
         pytest.skip("needs MERGE")

@@ -358,6 +358,6 @@ def test_a_queue_has_no_reads_of_nil(everyway, tmp_path):
 
 @pytest.mark.parametrize("comment", ["# a run", "// a run\n// of today", "/* a run */"])
 @pytest.mark.parametrize("indent", [None, 2])
-def test_a_comment_before_json_is_blamed_on_its_own_line(comment, indent):
-    with pytest.raises(UsageError, match="h, line 2: JSON and EDN have no such comment"):
+def test_a_comment_before_json_is_refused(comment, indent):
+    with pytest.raises(UsageError, match="cannot read this event"):
         read_history("h", f"\n{comment}\n{json.dumps(events(2), indent=indent)}", "cas-register")

@@ -338,7 +338,7 @@ def test_a_field_reaches_into_lists_and_strings(write, fields, tmp_path):
     assert_verdicts(write, tmp_path, fields=fields)
 
 
-def test_an_unknown_layout_is_refused_with_the_option_that_reads_it(tmp_path):
+def test_an_unknown_layout_is_refused(tmp_path):
     with pytest.raises(UsageError, match=r"no event; see --field"):
         outcome_of(items(CORRECT), tmp_path)
     fields = {"record": "page.items.body", "node": "host"}

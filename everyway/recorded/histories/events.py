@@ -15,7 +15,6 @@ from .edn import CLOSERS, Atom, from_json, read_value, skip_space, to_edn
 
 TYPES = ("invoke", "ok", "fail", "info")
 _FIRST_MAP = re.compile(r'[\[(]?(?:[\s,]++|;[^\n]*+)*+(?:\#[\w.]++\s*+)?\{\s*+(?P<json>")?')
-_FOREIGN_COMMENTS = re.compile(r"(?:(?:#|//|/\*)[^\n]*+\s++)++")
 _TEXT_START = r"(?:^|\bjepsen\.(?:util|print)\b[\s:-]*+)\s*+"
 _TEXT_EVENT = re.compile(_TEXT_START + r"(\d++|:?nemesis)\s++(:\S++)\s++(\S++)\s*+(.*)", re.I)
 _RESEMBLES_EVENT = re.compile(
@@ -58,9 +57,6 @@ class EventReader:
         start = skip_space(text, 0)
         first = _FIRST_MAP.match(text, start)
         if first is None:
-            if (comments := _FOREIGN_COMMENTS.match(text, start)) and _FIRST_MAP.match(text, comments.end()):
-                line = text.count("\n", 0, start) + 1
-                raise InputLineError(self.file, line, "JSON and EDN have no such comment. Remove it.")
             records = self._text_records(text)
         else:
             records = self._structured_records(text, _read_json if first["json"] else read_value)
