@@ -129,19 +129,13 @@ class FollowBranch:
         if len(history) < len(self._prefix):
             expected, choice = self._prefix[len(history)]
             if options != expected:
-                raise DivergedError(f"before step {len(history) + 1}, {_difference(expected, options)}")
+                raise DivergedError(
+                    f"other steps were possible before step {len(history) + 1} than the first time"
+                )
             return choice
         if history:
             self._asleep = still_asleep(self._asleep, history[-1])
         return default_choice(history, [one for one in options if one.actor not in self._asleep])
-
-
-def _difference(expected: Options, found: Options) -> str:
-    before = next((one for one in expected if one not in found), None)
-    after = next((one for one in found if one not in expected), None)
-    if before and after and str(before) == str(after):
-        return f"'{before}' was sent with other values than the first time"
-    return f"the next step was first '{before or 'none'}' and then '{after or 'none'}'"
 
 
 class FollowLoosely:
