@@ -245,7 +245,7 @@ def test_an_expected_stall_need_not_outlast_a_large_number(early_end, monkeypatc
 
 
 @pytest.mark.slow
-def test_a_stall_that_may_end_stays_in_the_report_but_decides_no_assertion(monkeypatch):
+def test_a_stall_that_may_end_stays_in_the_report_but_passes_no_assertion(monkeypatch):
     monkeypatch.setattr(
         "everyway.explorer.safeguards.stalls.persistence.follow_stall", lambda *_: CounterRun.ENDS
     )
@@ -256,7 +256,7 @@ def test_a_stall_that_may_end_stays_in_the_report_but_decides_no_assertion(monke
     assert report.unconfirmed_trace(report["finishes"]).is_unconfirmed
     with pytest.raises(AssertionError, match="may progress later"):
         assert_violated(model, "finishes", accept_stall=True, **options)
-    with pytest.warns(match="no violation lies beyond the limits"):
+    with pytest.raises(AssertionError, match="finishes is undecided"):
         assert_kept(model, "finishes", ["client crashes"], **options)
 
 

@@ -70,7 +70,7 @@ def test_the_same_seed_gives_the_same_report(everyway):
 def test_json_has_the_fields_of_a_check_and_of_the_walks(everyway):
     result = everyway(*BROKEN, "--json")
     report = json.loads(result.stdout)
-    checked = json.loads(everyway("check", "3pc", "--timeouts", "early", "--json").stdout)
+    checked = json.loads(everyway("check", "3pc", "--timeouts", "early", "--crashes", 0, "--json").stdout)
     assert [*checked, "simulation"] == list(report)
     assert (report["exit_code"], result.exit_code) == (1, 1)
     assert (report["search"], report["stopped_by"], report["is_complete"]) == ("walks", "walks", False)

@@ -253,12 +253,14 @@ def recalled(folder, asked):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", ["0.3.dev", *since("0.2")])
-def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
+def test_a_journal_of_a_release_continues(everyway, stored, release):
     folder = stored(f"{release}/counters-climb")
     keys = stored_keys(folder)
-    assert recalled(shutil.copytree(folder, Path("copy")), Check.of(find_target("counters.py"))) == (keys, "")
-    done = everyway("resume", folder, "counters.py", "--within", "10min")
-    assert (done.exit_code, caplog.messages) == (0, [])
+    kept, problem = recalled(shutil.copytree(folder, Path("copy")), Check.of(find_target("counters.py")))
+    partitions = 4  # the position of that axis
+    assert kept == [key for key in keys if not CheckKey.from_stored(key).levels[partitions]]
+    assert "a partition or a cut lost no message" in problem
+    assert everyway("resume", folder, "counters.py", "--within", "10min").exit_code == 0
 
 
 @pytest.mark.slow
@@ -313,13 +315,13 @@ def test_a_journal_keeps_its_staggered_timeouts(stored):
 
 
 @pytest.mark.slow
-def test_a_journal_of_raft_keeps_its_results_without_crashes(stored):
+def test_a_journal_of_raft_keeps_its_results_without_crashes_and_partitions(stored):
     folder = stored("0.6/raft-climb")
     keys = stored_keys(folder)
     raft = find_target("raft")()
     released = [promise for promise in raft.promises() if promise.name != "can commit"]
     _, problem = recalled(folder, Check.of(raft, released))
-    assert (len(keys), len(stored_keys(folder))) == (5, 3)
+    assert (len(keys), len(stored_keys(folder))) == (5, 2)
     assert "observers missed what an interrupted step wrote" in problem  # Raft has more states under a crash
 
 

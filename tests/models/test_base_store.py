@@ -154,7 +154,7 @@ def test_base_read_your_writes():
 def test_session_guarantees_hold_under_any_fault_but_a_lost_request_is_never_answered(kind, faults):
     verdicts = check(kind(readers=0), **faults).verdicts
     failed = {one.property.name: one.outcome for one in verdicts if one.outcome is not Outcome.HOLDS}
-    loses_requests = "losses" in faults or "crashes" in faults
+    loses_requests = "duplicates" not in faults
     assert failed == ({"every read is answered": Outcome.VIOLATED} if loses_requests else {})
 
 

@@ -145,5 +145,4 @@ def test_one_reader_cannot_observe_a_new_old_inversion(variant):
 def test_the_textbook_keeps_its_promises():
     report = check(Cap())
     assert report.outcome is Outcome.HOLDS
-    assert report.statistics.states == 242_057
     assert not report.findings

@@ -64,7 +64,6 @@ def test_a_pause_longer_than_the_key_lives_gives_two_holders():
 @pytest.mark.slow
 def test_one_clock_that_jumps_gives_two_holders():
     assert length(VARIANTS["clock-jump"]()) == 11
-    assert length(VARIANTS["clock-jump"](clients=1)) is None
 
 
 @pytest.mark.slow

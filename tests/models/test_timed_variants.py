@@ -103,7 +103,8 @@ def test_a_task_runs_twice_after_a_partition_of_the_timeout_minus_one_heartbeat(
     ids=["cp", "ap"],
 )
 def test_a_store_loses_a_promise_in_a_partition_as_long_as_its_timeout(model, promise, length, outcome):
-    assert verdict(model, promise, partitions=1, timing=lasting(model, partitions=length)).outcome is outcome
+    options = {"timing": lasting(model, partitions=length), "network": "at-least-once"}  # it drops nothing
+    assert verdict(model, promise, partitions=1, **options).outcome is outcome
 
 
 @pytest.mark.slow

@@ -132,7 +132,7 @@ def blocked_after(protocol, **bounds):
         ({"losses": 2}, (None, None), (None, None), (5, 5)),
         ({"losses": 1, "timeouts": "early"}, (None, None), (None, None), (4, 4)),
         ({"crashes": 1, "restarts": 1}, (2, None), (4, None), (2, 4)),
-        ({"partitions": 1}, (3, None), (3, None), (3, None)),
+        ({"partitions": 1}, (3, None), (3, None), (3, 5)),
     ],
     ids=str,
 )

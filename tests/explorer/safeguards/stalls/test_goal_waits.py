@@ -373,7 +373,7 @@ def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
     with printing_report(report, ReportOptions()):
         pass
     lines = capsys.readouterr().out.splitlines()
-    assert "? ends: a stall beyond the bound is not ruled out" in lines
+    assert "? ends: undecided: a stall beyond the bound is not ruled out" in lines
 
 
 def test_compare_takes_a_partial_pass_for_no_verdict(monkeypatch):
