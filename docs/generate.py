@@ -75,7 +75,9 @@ PICTURES = {
     "tickets-again": "check tutorial_3.py --premature 1",
     "2pc-commit-phase": "check 2pc --crashes 1 -p a-commit-reaches-somebody",
     **_pictures_of_lessons(),
-    "3pc-late-no": "check 3pc --variant textbook --crashes 0 -p agreement --delay 1..10ms --timeout-of participant=29ms",
+    "3pc-late-no": (
+        "check 3pc --variant textbook --crashes 0 -p agreement --delay 1..10ms --timeout-of participant=29ms"
+    ),
     "proof-adopt-any": "prove paxos --variant adopt-any",
     "row": "check backend.py:Row --max-states 1000",
     "cron": "check backend.py:Cron --max-states 1000",

@@ -27,7 +27,7 @@ def failing_cells(report):
     table = report.partition("Faults survived")[2].splitlines()
     cells, headings, promise = {}, {}, None
     for line in table[1:]:
-        if row := re.match(r"[✓✗?!~] (.+?)(?:  | any| ok to| fails at| stalls at|$)", line):
+        if row := re.match(r"[✓✗?!] (.+?)(?:  | any| ok to| fails at| stalls at|$)", line):
             promise = row[1]
         elif line.endswith("changed these rows:"):  # they have headings of their own
             promise = None

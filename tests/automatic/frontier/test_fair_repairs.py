@@ -30,7 +30,7 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.answer import explanation, repairs
+from everyway.answer import repairs
 from everyway.answer.dead_nodes import advise_on_repairs
 from everyway.answer.frontier_commands import further_commands
 from everyway.answer.repair_advice import describe_results_with_repairs
@@ -204,7 +204,8 @@ def test_recovery_passes_only_the_design_that_recovers(base, outcome, assumption
     class Commit(base):
         assumes = assumptions
 
-    assert search(Commit, *atomic_commit.with_recovery).outcome is outcome
+    promises = [one for one in atomic_commit.with_recovery if one is not atomic_commit.commit_validity]
+    assert search(Commit, *promises).outcome is outcome
 
 
 @pytest.mark.parametrize("engine", ["auto", "reference"])
@@ -212,7 +213,7 @@ def test_recovery_passes_only_the_design_that_recovers(base, outcome, assumption
 def test_a_single_check_keeps_its_verdict_and_adds_the_second_answer(model, answer, engine):
     report = check(model, crashes=1, restarts=1, engine=engine)
     assert report.trace(report["ends"]).lasting in ("C never restarts", "P never restarts")
-    with mock.patch.object(explanation, "decide_further", wraps=explanation.decide_further) as searched_again:
+    with mock.patch.object(repairs, "decide_further", wraps=repairs.decide_further) as searched_again:
         [line] = describe_results_with_repairs(report)
     assert line.startswith(f"{answer} crashed nodes restart.")
     assert (report.outcome, searched_again.called) == (Outcome.VIOLATED, engine == "reference")

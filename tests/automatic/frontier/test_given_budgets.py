@@ -15,6 +15,7 @@ from everyway import (
     choice,
     climb,
     durable,
+    eventually,
     on,
     possible,
 )

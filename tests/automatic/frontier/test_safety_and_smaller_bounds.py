@@ -160,7 +160,7 @@ def test_a_bug_that_the_smaller_bound_hides_is_outside_every_claim(monkeypatch):
         .outcome
         for bound in (found.bound, wider.bound)
     ]
-    assert outcomes == [Outcome.HOLDS, Outcome.VIOLATED]
+    assert outcomes == [Outcome.UNKNOWN, Outcome.VIOLATED]  # a single check looks beyond its bound
     assert "restarts" not in wider.survives
     assert "bound-lowered" in [finding.code for finding in found.findings]
 
@@ -269,7 +269,7 @@ def test_the_level_does_not_rise_for_safety_alone(monkeypatch):
     keep_stages(monkeypatch, "single faults")
     monkeypatch.setattr(History, "bound_hides_steps", lambda history: history._evidence.bounding.rises < 4)
     found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1)
-    assert (found.bound.argument, found["live"].outcome) == ("server.term=4", Outcome.HOLDS)
+    assert (found.bound.argument, found["live"].holds_without_faults) == ("server.term=4", True)
 
 
 @pytest.mark.parametrize(

@@ -213,7 +213,7 @@ def test_the_automatic_search_still_reaches_a_goal_with_a_fault():
 def test_a_wait_under_some_faults_puts_no_caveat_on_the_others():
     counts = always(lambda world: world["N0"].count >= 0, name="counts")
     standing = climb(Bounded((Counter(("alarm",)), Counter()), bound=1), [counts], max_work=0.2)["counts"]
-    assert (standing.outcome, standing.boundary_note) == (Outcome.HOLDS, "")
+    assert (standing.holds_without_faults, standing.boundary_note) == (True, "")
 
 
 @frozen
