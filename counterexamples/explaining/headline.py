@@ -60,7 +60,7 @@ def describe_blocked_requests(trace: Trace) -> Iterator[str]:
         yield f"Requests to {enumerated(receivers)} wait: a serial Process takes none while its own call is open."
     overlapping = (end[step.node] for step in trace.steps if step.node and step.action.worker)
     for kind in dict.fromkeys(type(node).__name__ for node in overlapping if declared_workers(node) is None):
-        yield f"{kind} does not set `workers`, so its requests overlap and share its fields."
+        yield f"{kind} serves its requests concurrently, which is the default."
 
 
 def describe_needed_faults(trace: Trace) -> str:

@@ -94,7 +94,9 @@ def test_the_timer_and_the_message_are_named(promise):
 
 
 @pytest.mark.parametrize(
-    ("options", "effect"), [({}, ""), (TIMED, ", so it never fires")], ids=["late", "timed"]
+    ("options", "effect"),
+    [({}, ""), (TIMED, ", so it never fires while that goes on")],
+    ids=["late", "timed"],
 )
 def test_a_message_that_is_sent_on_a_timer_is_named(options, effect):
     report = check(Repair(PeriodicRepairer(), Replica("repairer")), tombstone_goes, **options)
