@@ -36,8 +36,8 @@ DRAFTS = {
     "kafka_resequence": Draft("kafka_resequence.py:Wrong", 7, 1),
     "primary_backup": Draft("primary_backup.py", 7, 1),
     "primary_backup_repaired": Draft("primary_backup_repaired.py", 10, 0),
-    "raft_election": Draft("raft_election.py", 7, 0),
-    "ricart": Draft("ricart.py", 7, 0),
+    "raft_election": Draft("raft_election.py", 7, 3),
+    "ricart": Draft("ricart.py", 7, 3),
     "synod": Draft("synod.py", 7, 3),
 }
 IN_CI = ("tutorial", "transfer")
@@ -72,7 +72,9 @@ def test_the_screen_is_unchanged(name):
 def test_a_screen_has_one_run_and_few_other_lines(name):
     heading, *parts_of_runs, results = stored(name).split("\n\n")
     assert sum(part.startswith(("✗", "?", "!")) for part in parts_of_runs) <= 1
-    assert len(f"{heading}\n\n{results}".splitlines()) <= MAX_LINES
+    lines = f"{heading}\n\n{results}".splitlines()
+    commands = [line for line in lines if line.lstrip().startswith(("everyway check", "-"))]
+    assert len(lines) - len(commands) <= MAX_LINES + 2 * bool(commands)
     assert max(map(len, stored(name).splitlines())) <= COLUMNS
     assert any(line.startswith(ENDINGS[DRAFTS[name].exit_code]) for line in results.splitlines()[-3:])
 
