@@ -34,6 +34,9 @@ CONDITIONS = {
     "start outside boundary": Condition(
         designs.StartOutsideBoundary, designs.OneCandidate, "excludes every initial state"
     ),
+    "satisfied at start": Condition(
+        designs.SatisfiedAtStart, designs.FinishesAfterRestart, "true at the start"
+    ),
     "satisfied by crash": Condition(
         designs.SatisfiedByCrash, designs.FinishesAfterRestart, "crash", {"crashes": 1, "restarts": 1}
     ),

@@ -175,6 +175,11 @@ class SatisfiedByCrash(Protocol):
         return [eventually(is_done_or_down, name="safe")]
 
 
+class SatisfiedAtStart(SatisfiedByCrash):
+    def promises(self):
+        return [eventually(lambda world: world["job"].is_queued != world["job"].is_done, name="safe")]
+
+
 class FinishesAfterRestart(Protocol):
     def nodes(self):
         return {"job": Job()}
