@@ -76,7 +76,7 @@ Faults survived, one kind at a time:
 ✓ validity         any       ok to 3           any
 ! agreement fails at 2           any   fails at ≤3
     if partitions heal: fails at 1
-~ a promise with a long name
+? a promise with a long name
                    any   stalls at 1           any
 The rest of the search has changed these rows:
                   loss

@@ -216,7 +216,8 @@ def test_a_single_check_keeps_its_verdict_and_adds_the_second_answer(model, answ
     with mock.patch.object(repairs, "decide_further", wraps=repairs.decide_further) as searched_again:
         [line] = describe_results_with_repairs(report)
     assert line.startswith(f"{answer} crashed nodes restart.")
-    assert (report.outcome, searched_again.called) == (Outcome.VIOLATED, engine == "reference")
+    has_own_search = len(searched_again.call_args.args) == 2  # a third argument is the finished search
+    assert (report.outcome, has_own_search) == (Outcome.VIOLATED, engine == "reference")
 
 
 def test_a_second_search_that_is_not_small_is_left_to_the_user(monkeypatch):

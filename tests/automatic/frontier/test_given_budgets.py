@@ -113,9 +113,11 @@ def test_a_start_outside_the_assumptions_is_reported_with_a_command_within_them(
 
 
 def test_the_lines_below_the_table_repeat_no_cell_that_holds():
-    found = search(arrives, {"losses": 0, "partitions": 0, "restarts": 0})
+    found = search(arrives, {"losses": 0, "partitions": 0})
     lines = [line for line, _ in describe_standing(found, found["arrives"], is_beside_table=True)]
     assert lines == [
+        "undecided: a crash itself satisfies 'arrives', so nothing after the restart is checked. "
+        "Use eventually_always for its goal",
         "known limit: broken by 1 loss, 2 steps: it never becomes true (R.count = 0): "
         "the system can stay idle forever after step 2.",
         "known limit: also broken by 1 partition (2 steps)",

@@ -222,7 +222,7 @@ def test_a_goal_that_no_fault_reaches_is_a_bug_once_the_faults_were_tried():
 @pytest.mark.usefixtures("without_reduced_search")
 def test_a_check_that_hits_its_limit_is_continued(monkeypatch, checked, tmp_path):
     set_limits(monkeypatch, CELL_WORK=0.05, PROBES=0, DEEP_ATTEMPTS=0)
-    stopped = search(Dials(), max_work=0.6, checkpoints=tmp_path)
+    stopped = search(Dials(), max_work=1, checkpoints=tmp_path)
     assert stopped.outcome is Outcome.UNKNOWN
     assert list(deciding_commands(stopped, ["m.py"])) == ["everyway check m.py --crashes 0 --reduce"]
     assert len(checked) >= 2

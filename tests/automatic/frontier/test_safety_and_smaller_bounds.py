@@ -202,8 +202,9 @@ def test_safety_is_decided_before_progress_under_faults(monkeypatch):
     survived = []
 
     def note(search):
-        if search.safe_ahead_of_progress == ["natural"]:
-            survived.append(search.preview()["live"].most_survived("crashes"))
+        preview = search.preview()
+        if preview["natural"].most_survived("crashes"):
+            survived.append(preview["live"].most_survived("crashes"))
 
     found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1, on_progress=note)
     assert (survived[0], found["live"].most_survived("crashes") > 0) == (0, True)
