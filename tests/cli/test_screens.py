@@ -74,7 +74,7 @@ def test_a_screen_has_one_run_and_few_other_lines(name):
     assert sum(part.startswith(("✗", "?", "!")) for part in parts_of_runs) <= 1
     lines = f"{heading}\n\n{results}".splitlines()
     commands = [line for line in lines if line.lstrip().startswith(("everyway check", "-"))]
-    assert len(lines) - len(commands) <= MAX_LINES + 2 * bool(commands)
+    assert len(lines) - len(commands) <= MAX_LINES + 3 * bool(commands)  # their introductions
     assert max(map(len, stored(name).splitlines())) <= COLUMNS
     assert any(line.startswith(ENDINGS[DRAFTS[name].exit_code]) for line in results.splitlines()[-3:])
 

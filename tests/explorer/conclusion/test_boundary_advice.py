@@ -48,4 +48,4 @@ def test_a_cap_with_a_state_constraint_passes_the_right_design_and_fails_the_wro
 def test_a_bug_under_one_fault_does_not_hide_that_other_results_rest_on_the_boundary(bounded):
     found = climb(f"{bounded}:Wrong", eventually(is_stored) | eventually(is_stored), workers=1, max_work=0.5)
     assert found.outcome is Outcome.VIOLATED  # a loss ends the retries
-    assert found.standings[0].is_partial
+    assert found.standings[0].boundary_note == "some runs leave the boundary with the goal unmet"
