@@ -317,7 +317,7 @@ def test_no_remedy_lets_the_backup_depose_a_healthy_primary():
 
 def test_a_length_keeps_and_states_its_declared_minimum():
     [remedy] = remedied(
-        HEARTBEAT, two_lead, partitions=1, timing=Timing(lasting={"partitions": "1..30s"})
+        HEARTBEAT, two_lead, partitions=1, timing=Timing(lasting={"partitions": "1s.."})
     ).remedies
     assert remedy.text == "Holds if partitions last 1 to 2.9 s."
     assert (remedy.as_json()["at_least"], remedy.as_json()["at_most"]) == (1, 2.9)

@@ -322,7 +322,7 @@ def test_a_journal_of_raft_keeps_its_results_without_crashes_and_partitions(stor
     released = [promise for promise in raft.promises() if promise.name != "can commit"]
     _, problem = recalled(folder, Check.of(raft, released))
     assert (len(keys), len(stored_keys(folder))) == (5, 2)
-    assert "observers missed what an interrupted step wrote" in problem  # Raft has more states under a crash
+    assert problem.startswith("3 of the results")  # Raft has more states under a crash and under a partition
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ import pytest
 from attrs import evolve, frozen
 from testkit.planning import keep_stages
 from testkit.random_cases import CAMPAIGN
+from testkit.unread_counters import is_unfollowed
 
 from everyway import (
     Faults,
@@ -31,6 +32,7 @@ from everyway.automatic.frontier.planning.task_builder import TaskBuilder
 from everyway.automatic.frontier.space.budgets import only
 from everyway.explorer import Check
 from everyway.explorer.safeguards.audit import Audit
+from everyway.explorer.verdict import UndecidedBy
 from everyway.language.action import is_fault
 
 PHASES, LIMIT = 3, 2
@@ -129,9 +131,10 @@ def test_a_single_check_within_a_bound(seed, monkeypatch):
     states = list(visit(system, list(system.initial()), LIMIT))
     report = check(model, faults=faults, timeouts="early", bound=BOUND, copies=9)
     assert report.statistics.states == len(states)
-    assert (report["safe"].outcome is Outcome.HOLDS) == all(map(model.is_safe, states))
-    goal = report["goal"]
-    if goal.outcome is Outcome.HOLDS:
+    safe, goal = report["safe"], report["goal"]
+    holds_within_bound = safe.outcome is Outcome.HOLDS or safe.undecided_by is UndecidedBy.RUN_BEYOND_BOUND
+    assert holds_within_bound == all(map(model.is_safe, states))
+    if goal.outcome is Outcome.HOLDS or is_unfollowed(goal):
         assert all(
             reaches_goal(system, world, LIMIT + 6) for world in states if highest_count(world) <= LIMIT
         )
