@@ -45,7 +45,13 @@ def base_system(system: TransitionSystem) -> Any:
 
 def _with_class(system: TransitionSystem, kind: type) -> Any:
     model = model_of(system)
-    sizes = {size: value for size, value in adjustable_parameters(model).items() if type(value) is int}
+    # A switch that narrows the model counts as a size. Any other may be the variant's mistake.
+    narrowing = {parameter.name for parameter in type(model).parameters() if parameter.more == "narrows"}
+    sizes = {
+        name: value
+        for name, value in adjustable_parameters(model).items()
+        if type(value) is int or name in narrowing
+    }
     arguments = sizes | given_parameters(model)
     values = {field: arguments[field] for field in constructor_fields(kind) if field in arguments}
     base: Model = construct(kind, values)

@@ -154,3 +154,9 @@ def test_a_variant_of_a_copy_does_not_blame_the_variant_for_an_edit(tmp_path):
 def test_a_note_blames_the_commit_and_not_a_message_that_never_arrives():
     trace = counterexample("raft", "leader completeness", variant="commit-at-once", stop_when_decided=True)
     assert trace.divergence.note == "In the standard protocol, S1 keeps commit = 0."
+
+
+@pytest.mark.slow
+def test_a_switch_that_only_narrows_a_variant_is_not_its_mistake():
+    trace = counterexample("raft", "leader completeness", variant="commit-old-terms", reduce=True)
+    assert trace.divergence.note == "In the standard protocol, S1 keeps commit = 0."
