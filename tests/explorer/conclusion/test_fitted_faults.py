@@ -8,7 +8,7 @@ from everyway.explorer.conclusion import fitted_faults
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
 BOUND = "client.attempt=2"
-NOTICE = "only 2 of the 5 losses fitted into the bound; widen it to check the rest"
+NOTICE = "only 2 of the 5 losses fitted into the bound; try client.attempt=5"
 ASKED = always(lambda world: world["client"].attempt > 0 or not world["client"].is_done, name="asked")
 
 
