@@ -19,6 +19,7 @@ from pathlib import Path
 from statistics import geometric_mean
 
 DESIGNS = Path(__file__).resolve().parent / "large_designs"
+SCREENS = "../../tests/cli/screens"
 CHECKS = (
     (0, "paxos.py -p agreement --losses 1 --crashes 1 --restarts 1 --premature 1 --bound Proposer.round=2"),
     (0, "abd.py --crashes 1 --bound Writer.op=2 --bound Reader.op=2"),
@@ -33,7 +34,7 @@ CHECKS = (
     (0, "raft --terms 3 --crashes 0"),
     (0, "shards.py --losses 2 --crashes 2 --restarts 2 --premature 1"),
     (0, "gray-lamport --managers 14 --crashes 0"),
-    (0, "raft_election.py --crashes 1 --restarts 1 --bound Server.term=1"),
+    (0, f"{SCREENS}/raft_election.py --crashes 1 --restarts 1 --bound Server.term=1"),
     (0, "shard.py --losses 1 --crashes 1 --restarts 1 --premature 1"),
 )
 """The exit code and the arguments of each check."""

@@ -15,6 +15,8 @@ import pytest
 
 FOLDER = Path(__file__).with_name("screens")
 MAX_LINES, COLUMNS = 16, 80
+MAX_ADVICE_LINES = 13
+"""An undecided search goes on to print commands for its open cells and for CI, before its verdict."""
 ENDINGS = {
     0: ("No bug found", "Known limit"),
     1: ("Bug found",),
@@ -72,9 +74,9 @@ def test_the_screen_is_unchanged(name):
 def test_a_screen_has_one_run_and_few_other_lines(name):
     heading, *parts_of_runs, results = stored(name).split("\n\n")
     assert sum(part.startswith(("✗", "?", "!")) for part in parts_of_runs) <= 1
-    lines = f"{heading}\n\n{results}".splitlines()
-    commands = [line for line in lines if line.lstrip().startswith(("everyway check", "-"))]
-    assert len(lines) - len(commands) <= MAX_LINES + 3 * bool(commands)  # their introductions
+    before_advice = results.partition("\ntry ")[0]
+    assert len(f"{heading}\n\n{before_advice}".splitlines()) <= MAX_LINES
+    assert len(results.splitlines()) - len(before_advice.splitlines()) <= MAX_ADVICE_LINES
     assert max(map(len, stored(name).splitlines())) <= COLUMNS
     assert any(line.startswith(ENDINGS[DRAFTS[name].exit_code]) for line in results.splitlines()[-3:])
 

@@ -253,14 +253,15 @@ def recalled(folder, asked):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", ["0.3.dev", *since("0.2")])
-def test_a_journal_of_a_release_continues(everyway, stored, release):
+def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
     folder = stored(f"{release}/counters-climb")
     keys = stored_keys(folder)
     kept, problem = recalled(shutil.copytree(folder, Path("copy")), Check.of(find_target("counters.py")))
     partitions = 4  # the position of that axis
     assert kept == [key for key in keys if not CheckKey.from_stored(key).levels[partitions]]
     assert "a partition or a cut lost no message" in problem
-    assert everyway("resume", folder, "counters.py", "--within", "10min").exit_code == 0
+    done = everyway("resume", folder, "counters.py", "--within", "10min")
+    assert (done.exit_code, caplog.messages) == (0, [])
 
 
 @pytest.mark.slow

@@ -143,6 +143,7 @@ def test_one_reader_cannot_observe_a_new_old_inversion(variant):
 
 @pytest.mark.slow
 def test_the_textbook_keeps_its_promises():
-    report = check(Cap())
+    report = check(Cap(), max_states=300_000)  # a limit on states keeps the exact count
     assert report.outcome is Outcome.HOLDS
+    assert report.statistics.states == 242_057
     assert not report.findings

@@ -66,6 +66,12 @@ def test_one_clock_that_jumps_gives_two_holders():
     assert length(VARIANTS["clock-jump"]()) == 11
 
 
+def test_with_one_client_mutual_exclusion_has_nothing_to_compare():
+    [verdict] = check(VARIANTS["clock-jump"](clients=1), [mutual_exclusion]).verdicts
+    assert (verdict.outcome, verdict.path) == (Outcome.UNKNOWN, None)
+    assert "only one node has `holds_lock`" in verdict.why
+
+
 @pytest.mark.slow
 def test_one_server_that_forgets_its_key_gives_two_holders():
     assert length(Redlock(), **A_SERVER_RESTARTS) == 12

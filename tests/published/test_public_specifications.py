@@ -12,7 +12,7 @@ from ring_of_chang_and_roberts import Ring
 from shared_memory import Allocator, Peterson
 from termination_on_a_ring import Termination
 
-from everyway import System, check
+from everyway import Outcome, System, check
 from everyway.explorer import Exploration
 from everyway.models.specifications import TransactionCommit
 
@@ -31,7 +31,8 @@ PUBLISHED = [
 def test_it_has_the_published_number_of_states(model, distinct, generated, diameter, starts):
     report = check(model)
     assert report.is_complete
-    assert all(report.verdicts)
+    # Without a promise, a check answers no question.
+    assert report.outcome is (Outcome.HOLDS if report.verdicts else Outcome.UNKNOWN)
     statistics = report.statistics
     assert statistics.states == distinct
     assert statistics.transitions == generated - starts

@@ -70,6 +70,7 @@ def test_single_faults_come_first(checked):
         "no faults",
         *("1 loss", "1 duplicate", "1 crash", "1 crash with restart", "1 partition", "1 early timeout"),
     ]
+    # A sample of a single fault may be followed by its complete search.
     assert [one for one in checked[7:] if one not in checked[:7]][:2] == ["2 losses", "1 loss + 1 duplicate"]
 
 
