@@ -19,6 +19,7 @@ from everyway.explorer.resolvers.implicit import implicit_promises
 from everyway.explorer.verdict import UndecidedBy
 from everyway.language import System
 from everyway.language.faults import FAULTS
+from everyway.language.semantics.bound import MESSAGES
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import enumerated
 
@@ -40,11 +41,25 @@ def advise_on_check(report: CheckRecord, *, in_python: bool) -> list[str]:
         return describe_missed_bug(report.check)
     lines = [
         *_LimitAdvice(in_python).advise_on_search(report),
+        *_advise_on_waits(report),
         *advise_on_failure(report, in_python=in_python),
     ]
     if report.outcome is Outcome.UNKNOWN and report.stopped_by in _SIZE_LIMITS and not report.is_complete:
         lines += advise_quick(report.system, in_python=in_python)
     return lines
+
+
+def _advise_on_waits(report: CheckRecord) -> Iterator[str]:
+    """Yield how to do without a bound, if the waits that leave it were too many to follow.
+
+    A cap on attempts or terms would leave a right design stuck, so the advice is only for a counter of requests.
+    """
+    counters = [name for name, _ in report.check.bound.limits if name != MESSAGES]
+    if counters and any(verdict.undecided_by is UndecidedBy.TOO_MANY_WAITS for verdict in report.verdicts):
+        yield (
+            f"too many runs leave the bound. If {' or '.join(counters)} counts requests, let the handler "
+            "that raises it stop at a small number, and omit the bound"
+        )
 
 
 def advise_on_frontier(frontier: Frontier) -> list[str]:

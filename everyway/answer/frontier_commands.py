@@ -19,7 +19,7 @@ from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.faults import FAULTS, Faults
 from everyway.language.network import Network
-from everyway.language.semantics.bound import NO_BOUND
+from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.semantics.polls import MAX_COPIES
 from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.system import System
@@ -46,7 +46,8 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
     if may_be_endless or frontier.unconfirmed or (frontier.mistakes and not exceeded):
         return
     if not (exceeded or undecided):
-        bounded = check.with_added_bound(frontier.smallest_bound | check.bound)
+        limits = sorted((*frontier.smallest_bound.limits, *check.bound.limits), key=lambda one: -one[1])
+        bounded = check.with_added_bound(Bound(tuple(dict(limits).items())))  # the lower limit of each part
         for kind, promises in list(frontier.open_cells.items())[:1]:
             with suppress(UsageError):  # such as too many nodes for a partition, which the report states
                 yield _cell_command(bounded, model, kind, promises)

@@ -154,6 +154,15 @@ def test_an_open_cell_gets_a_bound_on_which_no_pass_rests():
     assert ("--bound server.repairs=2" in advice, "--bound" in gate) == (True, False)
 
 
+@pytest.mark.parametrize(("stated", "suggested"), [(1, 1), (3, 2)])
+def test_an_open_cell_gets_the_lower_of_two_bounds(stated, suggested):
+    found = climb(Repairs(), within=math.inf, max_work=1e-9, workers=1, quick=True)
+    check = found.check.with_added_bound(Bound((("server.repairs", stated),)))
+    growing = evolve(found, check=check, smallest_bound=Bound((("server.repairs", 2),)))
+    [advice] = deciding_commands(growing, ["m.py"])
+    assert f"--bound server.repairs={suggested} " in advice
+
+
 def test_a_partial_pass_gives_its_own_reason_and_is_tried_again():
     search = Climb(Repairs(), CheckTemplate(None, ()))
     evidence = search.evidence

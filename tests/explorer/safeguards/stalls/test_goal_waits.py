@@ -374,6 +374,8 @@ def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
         pass
     lines = capsys.readouterr().out.splitlines()
     assert "? ends: undecided: a stall beyond the bound is not ruled out" in lines
+    [advice] = values["advice"]
+    assert advice.startswith("too many runs leave the bound. If n counts requests, let the handler")
 
 
 def test_compare_takes_a_partial_pass_for_no_verdict(monkeypatch):
