@@ -73,7 +73,7 @@ def describe_needed_faults(trace: Trace) -> str:
     is_untestable = trace.is_stuck or any(step.time is not None for step in faults)
     are_many = len(texts) > _MAX_NAMED_FAULTS or len(set(texts)) < len(texts)
     if trace.lifelines and (are_many or (is_untestable and len(texts) < len(faults))):
-        counts = Counter(kind for step in faults for kind in FAULTS.values() if kind.occurs_in(step.action))
+        counts = Counter(kind for step in faults for kind in FAULTS.values() if kind.is_spent_by(step.action))
         texts = [counted(count, kind.singular, kind.plural) for kind, count in counts.items()]
     is_split = network_node(trace) and any(step.sides for step in without_network_node(trace).steps)
     return enumerated(["a partition", *texts] if is_split and not is_named else texts)

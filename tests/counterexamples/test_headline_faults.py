@@ -2,9 +2,10 @@
 
 import pytest
 from attrs import frozen
+from testkit.racing_designs import HEARTBEAT, two_lead
 from testkit.terminal_text import to_text
 
-from everyway import Message, Node, Protocol, always, check, choice, durable, on, timeout, volatile
+from everyway import Message, Node, Protocol, Timing, always, check, choice, durable, on, timeout, volatile
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.drawing.annotations import frame_of
 from everyway.counterexamples.drawing.layout import lay_out_picture
@@ -173,3 +174,10 @@ def test_equal_faults_are_counted_instead_of_repeated():
     paid = always(lambda world: world["client"].tries < 3 or world["till"].is_paid, name="paid")
     _, trace = run_of(Deposits(), paid, losses=2)
     assert trace.needed_faults == "2 losses"
+
+
+def test_what_a_partition_drops_is_not_counted_as_a_loss():
+    timing = Timing(lasting={"partitions": "3s"})
+    _, trace = run_of(HEARTBEAT, two_lead, partitions=1, timing=timing, deadlock=False)
+    assert any(step.by_outage for step in trace.steps)
+    assert trace.needed_faults == "1 partition"
