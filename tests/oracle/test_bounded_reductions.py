@@ -87,7 +87,8 @@ def compare(seed):
     assert reference is not system or all(search.recall(worlds, [])[0]), seed
     for target, verdict in zip(targets, search.verdicts(), strict=False):
         if verdict.outcome is Outcome.UNKNOWN:
-            assert system.has_late_timeouts or not all(map(allows, target)), seed
+            needs_outage = system.has_outages and verdict.why.endswith("a partition or a cut")
+            assert system.has_late_timeouts or needs_outage or not all(map(allows, target)), seed
             continue
         for before, visit in zip(verdict.path, verdict.path[1:], strict=False):
             assert all(map(allows, before.state)), seed
