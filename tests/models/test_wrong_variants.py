@@ -40,6 +40,7 @@ OPTIONS = {
         "high-watermark-truncation": f"--records 1 --crashes 2 --restarts 1 {_KAFKA_LOSS}",
         "unclean-election": f"--records 1 --crashes 2 --restarts 1 {_KAFKA_LOSS}",
         "leader-acknowledges": f"--crashes 1 {_KAFKA_LOSS}",
+        "old-epoch-after-restart": f"--records 1 --crashes 2 --restarts 2 {_KAFKA_LOSS}",
         "pending-not-counted": f"--records 1 --crashes 2 --restarts 1 {_KAFKA_LOSS}",
     },
     "leader-workers": {

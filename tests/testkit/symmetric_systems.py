@@ -441,7 +441,8 @@ def plainly(world: Any, names: Mapping[NodeId, NodeId]) -> Any:
     table = None
     if world.cells:
         table = one(world.leader), frozenset((one(name), mark) for name, mark in world.marks.items())
-    return nodes, at_work, flight, sides, world.left, world.start, tuple(watching), table
+    due = frozenset((one(timer.node), timer.handler, one(timer.callee or "")) for timer in world.due_timeouts)
+    return nodes, at_work, flight, sides, world.left, world.start, tuple(watching), table, due
 
 
 def orbits(worlds: Iterable[Any], peers: tuple[NodeId, ...]) -> int:

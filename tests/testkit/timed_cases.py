@@ -196,14 +196,20 @@ class TimedCase:
         words = [f"--{name} {value}" for name, value in options.items() if value is not None]
         return f"# Options: {' '.join(words) or 'none'}\n{HEADER}\n\n{self._source(is_timed=True)}"
 
+    @property
+    def _has_calls(self) -> bool:
+        return any(".call(" in handler.result for handler in self.handlers)
+
     def _source(self, is_timed: bool) -> str:
         nodes = sorted({handler.node for handler in self.handlers})
-        base = "Process" if any(".call(" in handler.result for handler in self.handlers) else "Node"
+        base = "Process" if self._has_calls else "Node"
         classes = [_class_source(f"Node{node}({base})", self._node_lines(node, is_timed)) for node in nodes]
         classes.append(_class_source("Generated(Protocol)", self._protocol_lines(nodes, is_timed)))
         return "\n\n".join(classes)
 
     def _node_lines(self, node: str, is_timed: bool) -> Iterator[str]:
+        if self._has_calls:
+            yield "workers = 1"  # as in the oracle
         for name in fields_of(self.handlers, node):
             yield f"{name}: {FIELDS[name]}"
         for handler in self.handlers:

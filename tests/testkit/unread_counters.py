@@ -120,13 +120,17 @@ def random_twins(seed, *, breaks_links=False):
     def is_goal(world):
         return (world["a"].state, world["b"].state) in goal
 
+    def is_later_goal(world):
+        """A goal that is true at the start leaves ``eventually`` undecided."""
+        return is_goal(world) and (world["a"].state, world["b"].state) != (0, 0)
+
     def is_forbidden(world):
         return (world["a"].state, world["b"].state) == forbidden
 
     promises = [
         never(is_forbidden, name="never"),
         recoverable(is_goal, name="recoverable"),
-        eventually(is_goal, name="eventually"),
+        eventually(is_later_goal, name="eventually"),
         always_eventually(is_goal, name="always eventually"),
         leads_to(lambda world: world["a"].state == 1, name="leads to")(is_goal),
         eventually_always(lambda world: not is_forbidden(world), name="eventually always"),
