@@ -18,7 +18,7 @@ from attrs import frozen
 from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
-from everyway import Outcome, check, climb, compare, durable, restart, volatile
+from everyway import Outcome, assume, check, climb, compare, durable, restart, volatile
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.knowledge.doubted import open_doubts
 from everyway.automatic.frontier.knowledge.evidence import Evidence
@@ -265,5 +265,8 @@ def test_a_stall_under_any_number_of_faults_is_recorded_with_those_that_it_needs
 
 @pytest.mark.campaign
 def test_the_bound_also_rises_under_any_number_of_losses():
-    [stall] = search(NarrowWindow, 100, quick=False).unconfirmed
+    class Connected(NarrowWindow):
+        assumes = (assume(partitions=0),)  # one partition drops any number of messages
+
+    [stall] = search(Connected, 100, quick=False).unconfirmed
     assert stall.combination.faults == {"losses": 6}

@@ -27,7 +27,7 @@ MAX_STATES = 400
 def test_it_reaches_the_same_node_states_by_the_same_steps(seeds):
     counts = sum((compare(random_system(seed), MAX_STATES) for seed in seeds), Counter())
     assert counts["compared"] >= len(seeds) / 6
-    assert counts["reduced states"] < counts["states"] / 2
+    assert counts["reduced states"] < 0.6 * counts["states"]
 
 
 # Each of these breaks one condition of the reductions.

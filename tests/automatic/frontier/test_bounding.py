@@ -111,7 +111,11 @@ def test_a_bug_beyond_the_first_bound_is_reported_without_a_bound():
 def test_a_budget_that_a_low_bound_cannot_use_up_is_not_taken_for_any_number(monkeypatch):
     """Three losses in a row need four orders."""
     monkeypatch.setattr(bounds, "raise_cheaply", lambda _: iter(()))
-    found = search(Orders(), always(lambda world: world["shop"].missed < 3, name="gaps"), 100, quick=False)
+
+    class Connected(Orders):
+        assumes = (assume(partitions=0),)  # one partition drops any number of orders
+
+    found = search(Connected(), always(lambda world: world["shop"].missed < 3, name="gaps"), 100, quick=False)
     assert [bug.combination.faults for bug in found.mistakes] == [{"losses": 3}]
 
 
