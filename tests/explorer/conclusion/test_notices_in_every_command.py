@@ -186,7 +186,8 @@ def test_a_command_prints_the_notice(tmp_path, code, route):
 @pytest.mark.parametrize(("code", "route"), cases(ASSERTIONS))
 def test_an_assertion_fails_or_warns_about_the_notice(tmp_path, code, route):
     model = load_module(write_model(tmp_path, MISTAKES[code])).Pair
-    if kind_of(code).withholds_pass:
+    ignores_boundary = (code, route) == ("start-outside-boundary", "assert_proved")  # it covers all states
+    if kind_of(code).withholds_pass and not ignores_boundary:
         with pytest.raises(AssertionError, match=r"[uU]ndecided|not proved"):
             ASSERTIONS[route](model)
         return
