@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from attrs import evolve
+
 from everyway import REMOVED
+from everyway.invariants.consistency import Linearizability, Register
 from everyway.models import base_store, cap_register, crdt, replicated_account
 from everyway.models.base_store import Arrival, Source
 from everyway.models.cap_register import AvailablePartitioned, Cap, WriteAllReadLocal
@@ -10,11 +13,14 @@ from everyway.models.cluster import Gateway, Impartial
 from everyway.models.replicated_account import WithdrawLocally
 
 
-class Unused(Cap):
-    """Clients make no requests."""
+class AlreadyWritten(Cap):
+    """The readers start with the value that is written, so no local read is stale."""
 
-    def requests(self, name):
-        return 0
+    def nodes(self):
+        return {name: evolve(node, value=int(name != node.primary)) for name, node in super().nodes().items()}
+
+    def observers(self):
+        return {"history": Linearizability(Register(1), cap_register.calls)}
 
 
 class Speechless(cap_register.Replica):
@@ -70,11 +76,11 @@ class Slow(Source):
 
 
 MUTANTS = {
-    "cap.impossible": [Unused],
+    "cap.impossible": [AlreadyWritten],
     "cap.literal-c": [WithdrawLocally, Closed],
     "cap.literal-a": [AvailablePartitioned],
     "cap.literal-p": [AvailablePartitioned],
-    "cap.tradeoff-only-under-partition": [Unused],
+    "cap.tradeoff-only-under-partition": [AlreadyWritten],
     "cap.cp-loses-minority": [AvailablePartitioned],
     "cap.cp-keeps-majority": [WriteAllReadLocal, AvailablePartitioned],
     "cap.ap-always-answers": [Speechless],
