@@ -19,7 +19,7 @@ from everyway.language.arguments import adjustable_parameters, given_parameters
 from everyway.language.copying import construct, constructor_fields
 from everyway.language.handler import handlers_of
 from everyway.language.message import Envelope
-from everyway.language.model import Model
+from everyway.language.model import Model, is_narrowing
 from everyway.language.node import state_label
 from everyway.language.protocol import Protocol
 from everyway.language.semantics.runs import Transition, follow, similarity
@@ -46,11 +46,10 @@ def base_system(system: TransitionSystem) -> Any:
 def _with_class(system: TransitionSystem, kind: type) -> Any:
     model = model_of(system)
     # A switch that narrows the model counts as a size. Any other may be the variant's mistake.
-    narrowing = {parameter.name for parameter in type(model).parameters() if parameter.more == "narrows"}
     sizes = {
         name: value
         for name, value in adjustable_parameters(model).items()
-        if type(value) is int or name in narrowing
+        if type(value) is int or is_narrowing(model, name)
     }
     arguments = sizes | given_parameters(model)
     values = {field: arguments[field] for field in constructor_fields(kind) if field in arguments}

@@ -160,3 +160,17 @@ def test_a_note_blames_the_commit_and_not_a_message_that_never_arrives():
 def test_a_switch_that_only_narrows_a_variant_is_not_its_mistake():
     trace = counterexample("raft", "leader completeness", variant="commit-old-terms", reduce=True)
     assert trace.divergence.note == "In the standard protocol, S1 keeps commit = 0."
+
+
+def test_a_parameter_of_a_local_type_does_not_prevent_the_comparison():
+    class Coupon: ...
+
+    @frozen
+    class Generous(Till):
+        variant = "generous"
+        coupon: "Coupon | None" = None
+
+        def price(self):
+            return 0
+
+    assert counterexample(Generous()).divergence.step == 2
