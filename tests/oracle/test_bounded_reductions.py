@@ -57,6 +57,11 @@ def explore(system, allows):
     return worlds, steps - {None}
 
 
+def anticipates_outages(system):
+    """Return whether the reduced search adds steps that need an outage: suspicions, and losses from a queue."""
+    return system.suspects_in_outages or (system.has_outages and system.network.is_ordered)
+
+
 def compare(seed):
     """Compare the searches of one random system; return the names of its features."""
     draw = random.Random(f"bound {seed}")
@@ -87,8 +92,9 @@ def compare(seed):
     assert reference is not system or all(search.recall(worlds, [])[0]), seed
     for target, verdict in zip(targets, search.verdicts(), strict=False):
         if verdict.outcome is Outcome.UNKNOWN:
-            needs_outage = system.has_outages and verdict.why.endswith("a partition or a cut")
-            assert system.has_late_timeouts or needs_outage or not all(map(allows, target)), seed
+            assert system.has_late_timeouts or anticipates_outages(system) or not all(map(allows, target)), (
+                seed
+            )
             continue
         for before, visit in zip(verdict.path, verdict.path[1:], strict=False):
             assert all(map(allows, before.state)), seed
@@ -164,6 +170,10 @@ def nothing_invented(world):
     return world["log"].latest <= max(world["a"].count, world["b"].count)
 
 
+BEYOND = UndecidedBy.RUN_BEYOND_BOUND
+"""The promise holds within the bound, and the search without the bound withholds the pass."""
+
+
 @pytest.mark.parametrize(
     ("kind", "predicate", "timeouts", "outcome"),
     [
@@ -175,11 +185,11 @@ def nothing_invented(world):
             id="one node beyond",
         ),
         pytest.param(
-            never, lambda w: w["a"].count == w["b"].count == 3, "early", Outcome.HOLDS, id="two nodes beyond"
+            never, lambda w: w["a"].count == w["b"].count == 3, "early", BEYOND, id="two nodes beyond"
         ),
-        pytest.param(never, lambda w: w["log"].latest == 3, "early", Outcome.HOLDS, id="the last message"),
+        pytest.param(never, lambda w: w["log"].latest == 3, "early", BEYOND, id="the last message"),
         pytest.param(possible, lambda w: w["a"].count == 4, "early", Outcome.UNKNOWN, id="a far goal"),
-        pytest.param(never, lambda w: w["log"].latest == 3, "late", Outcome.HOLDS, id="a harmless timer"),
+        pytest.param(never, lambda w: w["log"].latest == 3, "late", BEYOND, id="a harmless timer"),
     ],
 )
 @pytest.mark.parametrize("reduce", [False, True])
@@ -188,8 +198,7 @@ def test_it_has_the_verdict_of_the_table_engine(kind, predicate, timeouts, outco
         Clocks(), kind(predicate, name="promise"), bound="Clock.count=2", timeouts=timeouts, reduce=reduce
     )
     verdict = report["promise"]
-    holds_within_bound = verdict.undecided_by is UndecidedBy.RUN_BEYOND_BOUND
-    assert (Outcome.HOLDS if holds_within_bound else verdict.outcome) is outcome
+    assert (BEYOND if verdict.undecided_by is BEYOND else verdict.outcome) is outcome
 
 
 def test_a_timer_that_the_bound_keeps_waiting_prevents_a_pass():

@@ -132,8 +132,12 @@ def test_a_single_check_within_a_bound(seed, monkeypatch):
     report = check(model, faults=faults, timeouts="early", bound=BOUND, copies=9)
     assert report.statistics.states == len(states)
     safe, goal = report["safe"], report["goal"]
-    holds_within_bound = safe.outcome is Outcome.HOLDS or safe.undecided_by is UndecidedBy.RUN_BEYOND_BOUND
-    assert holds_within_bound == all(map(model.is_safe, states))
+    if not all(map(model.is_safe, states)):
+        assert safe.outcome is Outcome.VIOLATED
+    elif safe.outcome is not Outcome.HOLDS:
+        assert safe.undecided_by is UndecidedBy.RUN_BEYOND_BOUND
+        wider = int(safe.why.rpartition(" ")[2])
+        assert not all(map(model.is_safe, visit(system, list(system.initial()), wider)))
     if goal.outcome is Outcome.HOLDS or is_unfollowed(goal):
         assert all(
             reaches_goal(system, world, LIMIT + 6) for world in states if highest_count(world) <= LIMIT

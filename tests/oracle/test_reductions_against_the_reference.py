@@ -25,9 +25,9 @@ MAX_STATES = 400
     "seeds", [range(12), pytest.param(range(12, 100), marks=CAMPAIGN)], ids=["few", "many"]
 )
 def test_it_reaches_the_same_node_states_by_the_same_steps(seeds):
-    counts = sum((compare(random_system(seed), MAX_STATES) for seed in seeds), Counter())
+    counts = sum((compare(random_system(seed), 3 * MAX_STATES) for seed in seeds), Counter())
     assert counts["compared"] >= len(seeds) / 6
-    assert counts["reduced states"] < 0.6 * counts["states"]
+    assert counts["reduced states"] < counts["states"] / 2
 
 
 # Each of these breaks one condition of the reductions.

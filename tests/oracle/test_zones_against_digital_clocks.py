@@ -124,8 +124,8 @@ def nodes_of(worlds: Any) -> set[Any]:
 def test_covering_reaches_the_node_states_of_digital_clocks(case: Case, least_delay: int, data: Any) -> None:
     system = evolve(case, protocol=evolve(case.protocol, is_observed=False)).system()
     timing = Timing(Rule("delay", "", between(least_delay, None)), (), data.draw(timings(system)).timeouts)
+    assert bool(obstacle_to_covering(system, timing)) == system.suspects_in_outages
     assume(not system.suspects_in_outages)
-    assert not obstacle_to_covering(system, timing)
     expected = depths(TimedSystem(system, timing), most=2 * MAX_STATES)
     assume(expected is not None)
     anything = always(lambda world: True, name="anything")
