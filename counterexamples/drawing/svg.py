@@ -10,7 +10,7 @@ from attrs import evolve, frozen
 from everyway.counterexamples.runs.folding import describe_fold
 from everyway.counterexamples.runs.stopped import MERGED, delayed_messages
 from everyway.counterexamples.trace import Fate, Trace
-from everyway.counterexamples.wording.metrics import text_width, wrapped
+from everyway.counterexamples.wording.metrics import shorten, text_width, wrapped
 
 from .annotations import CONTINUATION_HEADING, frame_of
 from .canvas import Anchor, Canvas, escaped
@@ -272,7 +272,7 @@ class _Painter:
                 f'<rect x="{x0:.1f}" y="{y0:.1f}" width="{x1 - x0:.1f}" height="{y1 - y0:.1f}" rx="9" '
                 f'fill="{theme.other_band if area.side else theme.band}"/>'
             )
-            words = " ".join(area.members)
+            words = shorten(" ".join(area.members), SMALL_SIZE, x1 - x0 - 18, bold=True)
             plate = theme.other_band if area.side else theme.band
             self.overlay.text(x0 + 9, y0 + 17, words, SMALL_SIZE, theme.wall, "start", bold=True, plate=plate)
 

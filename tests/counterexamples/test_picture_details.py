@@ -144,6 +144,20 @@ def test_a_side_of_a_partition_has_one_name_and_one_colour_in_all_its_columns():
     assert picture.count(">A C<") == 2
 
 
+def test_the_name_of_a_side_is_shortened_to_fit_its_column():
+    names = ("old_primary", "standby", "witness_server")
+
+    class LongNames(Replicas):
+        def nodes(self):
+            return dict(zip(names, super().nodes().values(), strict=False))
+
+    apart = never(
+        lambda world: [world.can_reach(names[0], to) for to in names[1:]] == [False, True], name="apart"
+    )
+    picture = to_svg(counterexample(LongNames(), apart, partitions=1))
+    assert ">old_primary…<" in picture
+
+
 class Ping(Message): ...
 
 
