@@ -1,4 +1,4 @@
-"""A client numbers its requests, and resends each until it is answered. Wrong: the server answers only the first copy."""
+"""A client resends each numbered request until it is answered. Wrong: the server answers only the first copy."""
 
 from attrs import frozen
 
