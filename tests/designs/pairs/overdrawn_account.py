@@ -115,3 +115,4 @@ promises = [not_overdrawn, own_amount]
 FAULTS = {}
 BREAKS = {"ChecksOnlyInApi": "not overdrawn", "SharesAmount": "own amount"}
 UNDECIDED = dict.fromkeys(["prove", "symbolic"], "it has no calls")
+SENSITIVE_TO = {"durable": "all requests share a durable field"}

@@ -31,6 +31,7 @@ class Client(Process):
 
 @frozen
 class Server(Process):
+    workers = 1  # a revoked token gets no answer, so a retry may find the server busy
     grace: str
     token: str = durable("fresh")
 
