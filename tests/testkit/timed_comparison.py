@@ -27,7 +27,7 @@ MAX_ZONES = 2_000
 """A case with more zones is too large, unless these already contain a wrong world."""
 CHECK_LIMITS = Limits(max_states=20 * MAX_ZONES)
 """Ends a check that wrongly finds infinitely many states."""
-MAX_EXTENDED_STATES = 3_000
+MAX_EXTENDED_STATES = 4_500
 """The oracle's limit for ``extended_differences``. The checker can need a minute for a larger case."""
 HORIZON_SECONDS = 20
 """A wait of this length is taken for endless when a deadline is moved to its border."""
