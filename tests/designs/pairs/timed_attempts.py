@@ -1,4 +1,4 @@
-"""A client tries every 20 s. An outage of 59 s can drop three attempts, but not four."""
+"""A client tries every 20 s. An outage of 59 s can drop three attempts, and a loss a fourth, but not a fifth."""
 
 from attrs import frozen
 
@@ -42,7 +42,7 @@ class Store(Process):
 
 class Right(Protocol):
     timing = Timing(lasting={"partitions": "59s"})
-    limit = 4
+    limit = 5
 
     def nodes(self):
         return {"C": Client(self.limit), "S": Store()}
@@ -64,7 +64,6 @@ promises = [gives_up]
 
 # Verdicts.
 
-FAULTS = {"partitions": 1}
-NOT_ASSUMED = ["losses"]
+FAULTS = {"partitions": 1, "losses": 1}
 BREAKS = {"Wrong": "gives up"}
 UNDECIDED = dict.fromkeys(["prove", "symbolic", "simulate", "resume", "as_test"], "it has no time bounds")
