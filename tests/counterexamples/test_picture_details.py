@@ -158,6 +158,45 @@ def test_the_name_of_a_side_is_shortened_to_fit_its_column():
     assert ">old_primary…<" in picture
 
 
+class Note(Message):
+    number: int
+
+
+@frozen
+class Writer(Node):
+    has_sent: bool = durable(False)
+
+    @choice
+    def write(self):
+        if not self.has_sent:
+            return self.become(has_sent=True).send("B", Note(1)).send("B", Note(2)).send("B", Note(3))
+
+
+@frozen
+class Reader(Node):
+    notes: int = durable(0)
+    suspects: bool = durable(False)
+
+    @on(Note)
+    def read(self):
+        return self.become(notes=self.notes + 1)
+
+    @timeout
+    def suspect(self):
+        if not self.suspects and not self.notes:
+            return self.become(suspects=True)
+
+
+class Notes(Protocol):
+    def nodes(self):
+        return {"A": Writer(), "B": Reader()}
+
+
+def test_the_wall_of_a_partition_stands_beside_the_messages_in_flight():
+    late = never(lambda world: world["B"].suspects and world["B"].notes == 3, name="late")
+    assert "┃│││║ ┃  The network splits" in to_text(counterexample(Notes(), late, partitions=1, heals=1))
+
+
 class Ping(Message): ...
 
 
