@@ -122,7 +122,10 @@ def test_a_known_limit_and_an_excluded_cell_are_explained(everyway):
     text = report(everyway, "Modest")
     assert section(text, "! means") == "the model is not designed to survive these faults; -v shows a run"
     assert section(text, "excluded") == "crashes without restart: every crashed node is assumed to restart"
-    assert "\nassumes   timeouts outlast message delays\n          every partition eventually heals\n" in text
+    assert (
+        "\nassumes   timeouts fire only when nothing else can happen\n          every partition eventually heals\n"
+        in text
+    )
     assert (section(text, "~ means"), section(text, "more")) == (None, None)
 
 
@@ -170,7 +173,7 @@ def test_the_reason_why_faults_are_absent_is_cut_before_an_assumption(everyway, 
     monkeypatch.setattr("everyway.reports.frontier_scope.MAX_LINES", 1)
     text = report(everyway, "Reliable")
     assert section(text, "faults") == "crashes and restarts could not occur, so were not tested; -v says why"
-    assert section(text, "assumes") == "timeouts outlast message delays"
+    assert section(text, "assumes") == "timeouts fire only when nothing else can happen"
 
 
 @frozen
