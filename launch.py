@@ -19,16 +19,17 @@ import threading
 import time
 from pathlib import Path
 
-if sys.version_info < (3, 11):  # noqa: UP036
+if sys.version_info < (3, 15):
     print(
-        f"error: everyway needs Python 3.11 or newer, and this is {sys.version.split()[0]}.", file=sys.stderr
+        f"error: everyway needs Python 3.15 or newer, and this is {sys.version.split()[0]}.", file=sys.stderr
     )
     print("Run this file with a newer Python, for example: python3.15 launch.py", file=sys.stderr)
     sys.exit(2)
 
-import tomllib
 from collections.abc import Iterator
 from typing import Any
+
+import tomllib
 
 ROOT = Path(__file__).resolve().parent
 ENVIRONMENTS = (".venv", ".venv-everyway")
@@ -169,8 +170,13 @@ def is_ready(environment: Path, extras: set[str]) -> bool:
     )
 
 
+def is_supported(python: Path) -> bool:
+    """Return whether a Python starts and is new enough."""
+    return succeeds(python, "-c", "import sys; sys.exit(sys.version_info < (3, 15))", quiet=True)
+
+
 def create(environment: Path) -> None:
-    """Create an environment without packages, in place of any unfinished or broken one."""
+    """Create an environment without packages, in place of any unfinished, broken or outdated one."""
     (environment / STATE).unlink(missing_ok=True)
     for entry in environment.iterdir():
         if entry.is_dir() and not entry.is_symlink():
@@ -279,7 +285,7 @@ def set_up(extras: set[str]) -> Path:
             return environment
         python, state, digest = program(environment, "python"), read_state(environment), build_digest()
         installed = set(state.get("extras", [])) & known
-        if not state or not succeeds(python, "-c", "", quiet=True):
+        if not state or not is_supported(python):
             create(environment)
             state = {}
         wanted = extras | installed
@@ -312,8 +318,7 @@ def execute(command: list[str]) -> int:
 def count_test_processes() -> int:
     """Return the number of processes on which to run the tests."""
     # `-n auto` would count physical cores, including those that this process may not use.
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return min(cores, MAX_TEST_PROCESSES)
+    return min(os.process_cpu_count() or 1, MAX_TEST_PROCESSES)
 
 
 def main(arguments: list[str]) -> int:

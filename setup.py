@@ -57,7 +57,7 @@ def compiler_works(compiler: list[str]) -> bool:
                     capture_output=True,
                     timeout=PROBE_TIMEOUT_SECONDS,
                 )
-        except (OSError, subprocess.SubprocessError):
+        except OSError, subprocess.SubprocessError:
             return False
     return True
 

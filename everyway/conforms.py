@@ -26,7 +26,7 @@ import asyncio
 import inspect
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
-from typing import Any, TypeVar, Unpack
+from typing import Any, Unpack
 from unittest import SkipTest
 
 import attrs
@@ -48,8 +48,6 @@ from everyway.support.naming import enumerated, shown
 from everyway.support.printable import printable_lines
 from everyway.support.quantity import Count
 
-T = TypeVar("T")
-
 SCHEMA = "everyway-tests/1"
 _METHODS = {
     Kind.DELIVERY: "receive",
@@ -60,7 +58,7 @@ _METHODS = {
 }
 
 
-def to(
+def to[T](
     protocol: Protocol | type[Protocol],
     role: str,
     *,
@@ -203,7 +201,7 @@ class _Adapter:
         sent = [] if answer is None else answer
         try:
             return [(to, message) for to, message in sent]
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise UsageError(
                 f"{type(self._methods).__name__}.{name} returned {answer!r}, but it must return None or the messages "
                 f"sent, as (receiver, message) pairs such as [('C', Yes())]."

@@ -74,7 +74,7 @@ def _end_session(session: Session) -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None, Any, None]:
+def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None, Any]:
     """Start the configured servers before any conftest or Django's settings are imported."""
     options = early_config.known_args_namespace
     races = None
@@ -210,7 +210,7 @@ def _show_progress(config: pytest.Config, progress: Progress) -> None:
 
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)
-def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any]:
     """Attach the verdicts to a test's report, and save a counterexample beside its diagram."""
     outcome = yield
     report = outcome.get_result()

@@ -58,7 +58,7 @@ def _unchanged(value: Any, *_: Any) -> Any:
 
 def _rename_tuple(value: Any, _: Mapping[str, str], part: Callable[[Any], Any]) -> Any:
     items = list(map(part, value))
-    if not any(map(is_not, items, value)):
+    if not any(map(is_not, items, value, strict=True)):
         return value
     return type(value)(*items) if hasattr(value, "_fields") else tuple(items)
 

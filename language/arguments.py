@@ -12,13 +12,11 @@ import inspect
 import weakref
 from collections.abc import Collection, Iterator, Mapping, MappingView, Sequence
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
 
 from .copying import construct, constructor_fields, constructor_values
-
-T = TypeVar("T")
 
 _recorded: dict[int, dict[str, Any]] = {}
 """The arguments of each live model, by its ``id``. They are no part of its value, so it has no attribute for them."""
@@ -52,7 +50,7 @@ def argument_of(model: object, name: str) -> Any:
     return given_parameters(model).get(name, getattr(model, name))
 
 
-def with_parameters(model: T, changes: Mapping[str, Any], kept: Collection[str] = ()) -> T:
+def with_parameters[T](model: T, changes: Mapping[str, Any], kept: Collection[str] = ()) -> T:
     """Return a model with some arguments changed. Its computed parameters follow them, except those in ``kept``."""
     if not changes:
         return model

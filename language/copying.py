@@ -12,11 +12,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
-
-T = TypeVar("T")
 
 
 @cache
@@ -27,7 +25,7 @@ def constructor_fields(kind: type) -> dict[str, str]:
     }
 
 
-def construct(kind: type[T], values: Mapping[str, Any]) -> T:
+def construct[T](kind: type[T], values: Mapping[str, Any]) -> T:
     """Return an instance with these fields. The others get their defaults."""
     cls: type = kind
     aliases = constructor_fields(cls)
@@ -40,7 +38,7 @@ def constructor_values(instance: object) -> dict[str, Any]:
     return {name: getattr(instance, name) for name in constructor_fields(kind)}
 
 
-def with_fields(instance: T, changes: Mapping[str, Any]) -> T:
+def with_fields[T](instance: T, changes: Mapping[str, Any]) -> T:
     """Return a copy of a node or another value with some fields changed. Only the constructor's fields can change."""
     # Models spend most of their time here, so this loop does not call the two functions above.
     kind: Any = type(instance)

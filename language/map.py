@@ -6,15 +6,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import lru_cache
-from typing import Any, Generic, TypeVar, overload
+from typing import Any, overload
 
 from attrs import field, frozen
 
 from everyway.support.naming import order_key, shown
-
-K = TypeVar("K")
-V = TypeVar("V")
-D = TypeVar("D")
 
 MAX_SCANNED_ENTRIES = 16
 """Up to this size, scanning the entries is faster than building a dict."""
@@ -39,7 +35,7 @@ def _entries(content: Any) -> frozenset[tuple[Any, Any]]:
     return frozenset(dict(content).items())
 
 
-def _unordered(entries: frozenset[tuple[K, V]]) -> frozenset[tuple[K, V]]:
+def _unordered[K, V](entries: frozenset[tuple[K, V]]) -> frozenset[tuple[K, V]]:
     """Return the entries for a loop whose result is the same in any order, provided that the keys are distinct.
 
     The purity test passes a subclass of ``frozenset``, and repeats each handler that iterates over one in two more
@@ -61,7 +57,7 @@ def _index(_identity: int, entries: frozenset[tuple[Any, Any]]) -> dict[Any, Any
 
 
 @frozen(eq=False, repr=False)
-class Map(Mapping[K, V], Generic[K, V]):
+class Map[K, V](Mapping[K, V]):
     """An immutable, hashable map with a default value. Each update returns a new map.
 
     Entries equal to the default are not stored, so maps with the same contents are the same state. Iteration is in
@@ -94,7 +90,7 @@ class Map(Mapping[K, V], Generic[K, V]):
     @overload
     def get(self, key: K) -> V | None: ...
     @overload
-    def get(self, key: K, default: V | D) -> V | D: ...
+    def get[D](self, key: K, default: V | D) -> V | D: ...
     def get(self, key: Any, default: Any = None) -> Any:
         """Return the value stored for ``key``, or else the ``default`` argument (not the map's own default)."""
         if len(self.entries) > MAX_SCANNED_ENTRIES:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from enum import Enum
 from functools import lru_cache
-from typing import Any, Self, TypeAlias, dataclass_transform
+from typing import Any, Self, dataclass_transform
 
 import attrs
 from attrs import frozen
@@ -14,7 +14,7 @@ from everyway.support.naming import hyphenated, order_key, shown
 
 from .declaration import freeze_on_first_use
 
-NodeId: TypeAlias = str
+NodeId = str
 """A node's name, unique in its protocol, e.g. ``"C"`` or ``"P1"``."""
 
 

@@ -13,7 +13,7 @@ changes no verdict.
 from __future__ import annotations
 
 from enum import Enum
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import evolve, frozen
 
@@ -128,9 +128,6 @@ class Progress:
     """The highest index at which the logs are known to match."""
 
 
-S = TypeVar("S", bound="Server")
-
-
 @frozen(cache_hash=True)
 class Server(Node):
     """A follower, candidate or leader."""
@@ -227,11 +224,11 @@ class Server(Node):
         leader = evolve(self, state=State.LEADER, votes=frozenset(), progress=progress)
         return leader.replicate(Step(leader)).named("become leader")
 
-    def hear_of(self: S, term: int) -> S:
+    def hear_of[S: Server](self: S, term: int) -> S:
         """Return the server after it sees a term. A newer term makes it a follower."""
         return self.follow(term) if term > self.term else self
 
-    def follow(self: S, term: int) -> S:
+    def follow[S: Server](self: S, term: int) -> S:
         """Return the server as a follower in a new term."""
         fresh: Any = {"votes": frozenset(), "progress": frozenset(), "taken": 0, "beats": 0}
         return evolve(self, term=term, voted_for=None, state=State.FOLLOWER, **fresh)
@@ -343,12 +340,12 @@ class Server(Node):
         """Return the replication progress of a follower."""
         return next(one for one in self.progress if one.follower == follower)
 
-    def noting(self: S, progress: Progress) -> S:
+    def noting[S: Server](self: S, progress: Progress) -> S:
         """Return the leader with one follower's progress replaced."""
         others = {one for one in self.progress if one.follower != progress.follower}
         return evolve(self, progress=frozenset({*others, progress}))
 
-    def commit_what_is_stored(self: S) -> S:
+    def commit_what_is_stored[S: Server](self: S) -> S:
         """Return the leader with its commit index advanced to what a majority has stored (sections 5.3 and 5.4.2)."""
         for index in range(len(self.log), self.commit, -1):
             stored = frozenset(one.follower for one in self.progress if one.match >= index) | {self.id}

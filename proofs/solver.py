@@ -183,7 +183,6 @@ def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:
     if threading.current_thread() is not threading.main_thread():
         return solver.check(*assumptions)
     raise_unless_deferred()  # a finalizer may have swallowed the exception
-    # On Python 3.11, an interrupted Thread.join() marks a running thread as stopped. A future stays accurate.
     answer: Future[Any] = Future()
 
     def work() -> None:

@@ -20,7 +20,7 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 def pytest_configure(config):
     """Without a path, run the quick tests in ``testpaths``, or let ``-m`` select among all tests."""
-    # On Python 3.14, Hypothesis warns about a random generator of its own.
+    # Hypothesis warns about a random generator of its own.
     config.addinivalue_line("filterwarnings", "ignore:It looks like `register_random` was passed")
     if config.args_source is not pytest.Config.ArgsSource.TESTPATHS:
         return

@@ -46,7 +46,7 @@ tests/plain_check/test_models.py::test_flagship,0,1000
 tests/proofs/test_part.py::test_costly,0,1000
 """,
 }
-OPTIONAL_STEPS = {"lowest_versions", "python_versions", "wheel", "sanitizers"}
+OPTIONAL_STEPS = {"lowest_versions", "without_links", "wheel", "sanitizers"}
 
 
 class Repository:

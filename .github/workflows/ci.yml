@@ -18,7 +18,7 @@ jobs:
       fail-fast: false
       matrix:
         steps:
-          - readme_check readme_test install lint workflow types documentation lowest_versions python_versions wheel
+          - readme_check readme_test install lint workflow types documentation lowest_versions without_links wheel
           - install manual_tests
           - install oracle_tests sanitizers
           - install live_tests
@@ -30,7 +30,10 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       - run: .ci/run system ${{ matrix.steps }}
 
@@ -39,7 +42,6 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        python: ["3.11", "3.15"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     defaults:
@@ -49,7 +51,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ matrix.python }}
+          python-version: "3.15"
       - name: Check two-phase commit, which blocks
         run: |
           status=0

@@ -200,7 +200,7 @@ class _Builder:
     def _alternative(self, steps: Sequence[_Step]) -> Alternative:
         actions = [action for _, action, _ in steps]
         worlds = [self._worlds[step] for step in steps]
-        return Alternative.of(actions, map(self._prober.step, worlds, actions))
+        return Alternative.of(actions, map(self._prober.step, worlds, actions, strict=True))
 
     def _unreached(self, kind: type[Node], field: str, nodes: Collection[Node]) -> tuple[str, ...]:
         """Return the declared states that a role never reaches, except those that belong to another role.

@@ -8,7 +8,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Generic, TypeVar, overload
+from typing import TYPE_CHECKING, overload
 
 from attrs import evolve
 
@@ -35,10 +35,8 @@ if TYPE_CHECKING:
 MIN_STATES_FOR_NOTICES = 1_000
 """In a search that a limit stops earlier, it is no news that something has not happened yet."""
 
-Result = TypeVar("Result", CheckRecord, "Frontier")
 
-
-class Answer(ABC, Generic[Result]):
+class Answer[Result: (CheckRecord, "Frontier")](ABC):
     """What follows from a result: its runs, its caveats and the advice."""
 
     def __init__(self, result: Result) -> None:

@@ -35,7 +35,7 @@ def skipping_unfit_checks() -> Iterator[None]:
     """
     try:
         yield
-    except (ModelError, UsageError, MemoryError):
+    except ModelError, UsageError, MemoryError:
         return
 
 

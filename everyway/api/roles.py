@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar, Unpack
+from typing import Any, Unpack
 
 from everyway.answer.role_states import derive_diagram
 from everyway.counterexamples.drawing.role_diagram import RoleDiagram
@@ -14,8 +14,6 @@ from everyway.language import FAULT_KINDS, Faults, Network, System, UsageError
 from everyway.language.assumption import check_assumptions
 from everyway.support.errors import UndeclaredFieldError
 from everyway.support.quantity import Count
-
-T = TypeVar("T")
 
 
 @recording_keywords
@@ -51,7 +49,7 @@ def role_diagram(
     )
 
 
-def under_default_faults(system: System, search: Callable[[Faults], T]) -> T:
+def under_default_faults[T](system: System, search: Callable[[Faults], T]) -> T:
     """Return the result of a search under the faults that ``show`` and ``explore`` allow if no budget is named."""
     budgets = _default_budgets(system)
     try:

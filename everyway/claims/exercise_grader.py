@@ -154,7 +154,7 @@ def _changed(given: str, path: Path) -> Iterator[str]:
     """Yield the names of the definitions without the gap that the student has changed."""
     try:
         found = _definitions(path.read_text(encoding="utf-8"))
-    except (OSError, SyntaxError, UnicodeDecodeError):
+    except OSError, SyntaxError, UnicodeDecodeError:
         return  # importing the file will report the error
     for name, (definition, has_gap) in _definitions(given).items():
         if not has_gap and found.get(name, ("", False))[0] != definition:

@@ -63,7 +63,7 @@ def _interrupt(process: subprocess.Popen[bytes]) -> bool:
             process.send_signal(signal.CTRL_BREAK_EVENT)
         else:
             process.terminate()
-    except (OSError, SystemError):  # Python 3.11 on Windows wraps the OSError in a SystemError
+    except OSError:
         return False
     return True
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 import typer
 
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from everyway.counterexamples.drawing.theme import ThemeName
     from everyway.counterexamples.trace import Trace
 
-T = TypeVar("T")
 
 NOTHING_TO_DRAW = "nothing to draw: no counterexample was found."
 MIN_DRAWING_SECONDS, DRAWING_SHARE, MAX_DRAWING_SHARE = 4.0, 0.05, 2 / 3
@@ -44,7 +43,7 @@ def drawing_seconds(max_seconds: float | None) -> float:
     return min(MIN_DRAWING_SECONDS + DRAWING_SHARE * max_seconds, MAX_DRAWING_SHARE * max_seconds)
 
 
-def draw_in_time(draw: Callable[[], T], must_abort: Callable[[], bool], what: str, limit: str) -> T | None:
+def draw_in_time[T](draw: Callable[[], T], must_abort: Callable[[], bool], what: str, limit: str) -> T | None:
     """Draw something, or say that there was no time or memory for it. ``limit`` is the option that sets the time."""
     try:
         return run_until(math.inf, draw, must_abort)

@@ -165,7 +165,7 @@ class _Handler(BaseHTTPRequestHandler):
             print(f"error: {printable_lines(str(error))}", file=sys.stderr)
             self._send(500, "text/plain", str(error))
             return
-        except (ValueError, IndexError):
+        except ValueError, IndexError:
             answer = None
         if answer is None:
             self.send_error(404)

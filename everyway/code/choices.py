@@ -5,11 +5,8 @@ from __future__ import annotations
 import random
 import threading
 from collections.abc import Callable, Iterator
-from typing import TypeVar
 
 from everyway.language import UsageError
-
-T = TypeVar("T")
 
 
 class Choices:
@@ -55,7 +52,7 @@ def use_choices(choices: Choices | None) -> None:
     _state.choices = choices
 
 
-def each_execution(execute: Callable[[Choices], T]) -> Iterator[T]:
+def each_execution[T](execute: Callable[[Choices], T]) -> Iterator[T]:
     """Yield the result of a function for each combination of choices, in lexicographic order."""
     waiting: list[tuple[int, ...]] = [()]
     while waiting:
@@ -64,7 +61,7 @@ def each_execution(execute: Callable[[Choices], T]) -> Iterator[T]:
         waiting += choices.alternatives()
 
 
-def pick(*options: T) -> T:
+def pick[T](*options: T) -> T:
     """Choose one of ``options`` nondeterministically.
 
     A check explores every option. Outside a check, one is drawn at random. Raises ``UsageError`` if there are none.

@@ -103,7 +103,7 @@ class CleanReplay:
         try:
             self._connection.send_bytes(stream.getvalue())
             return self._connection.recv_bytes().decode(errors="replace")
-        except (EOFError, OSError):
+        except EOFError, OSError:
             return f"{_SKIPPED}the forked interpreter has exited"
 
     # In the fork.

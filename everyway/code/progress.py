@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from everyway.language import NodeId
 from everyway.support.naming import enumerated, spaced
@@ -11,8 +11,6 @@ from everyway.support.naming import enumerated, spaced
 from .program import History, Program
 from .runtime.execution import ProcessRun
 from .runtime.sandbox import Sandbox, run_sandboxed
-
-T = TypeVar("T")
 
 
 class Progress:
@@ -83,7 +81,7 @@ def _describe_tasks(function: str, lines: list[int]) -> str:
     return f"{function} {position}" + (f" ({len(lines)} tasks)" if len(lines) > 1 else "")
 
 
-def with_run(
+def with_run[T](
     program: Program,
     id: NodeId,
     history: History,

@@ -19,13 +19,11 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from multiprocessing import current_process, get_all_start_methods, get_context
 from pathlib import Path
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from everyway.explorer.control.interrupts import become_worker
 from everyway.language.declaration import call_declaration
 from everyway.support.errors import EverywayError, NoTerminalError
-
-Result = TypeVar("Result")
 
 SHUTDOWN_SECONDS = 0.3
 """How long workers may take to exit before they are killed."""
@@ -40,7 +38,7 @@ def cores(root: Path = Path("/")) -> int:
     Args:
         root: the folder that has ``proc`` and ``sys``.
     """
-    visible = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    visible = os.process_cpu_count() or 1
     return min([visible, *(math.ceil(quota) for quota in _cpu_quotas(root))])
 
 
@@ -84,7 +82,7 @@ class ForkPool(ProcessPoolExecutor):
         """The tasks up to this number are cancelled."""
         super().__init__(workers, context, _init_worker, (self._cancelled, os.getpid()))
 
-    def submit(self, fn: Callable[..., Result], /, *args: Any, **kwargs: Any) -> Future[Result]:
+    def submit[Result](self, fn: Callable[..., Result], /, *args: Any, **kwargs: Any) -> Future[Result]:
         """Run a function in a worker."""
         self._submitted += 1
         return super().submit(_run_numbered, self._submitted, partial(fn, *args, **kwargs))
@@ -156,7 +154,7 @@ def is_picklable(shared: Any) -> bool:
         return bool(
             pickle.dumps((shared, call_declaration(model, "nodes") if hasattr(model, "nodes") else ()))
         )
-    except (pickle.PicklingError, AttributeError, TypeError, EverywayError):
+    except pickle.PicklingError, AttributeError, TypeError, EverywayError:
         return False
 
 
@@ -164,7 +162,7 @@ _task_number = 0
 """In a worker: the number of the running task."""
 
 
-def _run_numbered(number: int, task: Callable[[], Result]) -> Result:
+def _run_numbered[Result](number: int, task: Callable[[], Result]) -> Result:
     global _task_number
     _task_number = number
     return task()

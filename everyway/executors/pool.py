@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from attrs import frozen
 
@@ -19,9 +19,6 @@ from everyway.language import UsageError
 from everyway.support.address_space import address_space_left, thread_bytes
 
 from .cluster import RemoteExecutor, connect, has_killed_workers
-
-Task = TypeVar("Task")
-Result = TypeVar("Result")
 
 PROGRESS_INTERVAL_SECONDS = 0.1
 """The interval of progress callbacks while waiting for a worker."""
@@ -91,7 +88,7 @@ def executor_at(place: Place, shared: Any) -> Iterator[Executor | None]:
 
 
 @frozen(eq=False)
-class Job(Generic[Task, Result]):
+class Job[Task, Result]:
     """A submitted task and the future of its result."""
 
     task: Task
@@ -112,7 +109,7 @@ class Job(Generic[Task, Result]):
         return self.future.result() if is_ready else None
 
 
-class Workers(Generic[Task, Result]):
+class Workers[Task, Result]:
     """Applies a function to tasks, on an executor or in this process.
 
     Args:
@@ -169,7 +166,7 @@ class Workers(Generic[Task, Result]):
             except BrokenExecutor:
                 self._executor = None
                 return self._work(job.task, self._report)
-            except (pickle.PicklingError, AttributeError, TypeError):
+            except pickle.PicklingError, AttributeError, TypeError:
                 # What pickle raises for a result with a lambda or a local class, as in a counterexample's observer.
                 # If the task itself raised the error, it does so again.
                 return self._work(job.task, self._report)

@@ -17,11 +17,9 @@ from collections.abc import Callable
 from enum import Enum
 from functools import cache, cached_property, lru_cache
 from types import CodeType, EllipsisType, FunctionType, MemberDescriptorType, NoneType, NotImplementedType
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
-
-T = TypeVar("T")
 
 ATOMS = frozenset(
     {str, bytes, int, bool, float, complex, NoneType, EllipsisType, NotImplementedType, CodeType}
@@ -47,7 +45,7 @@ UNSET: Any = object()
 CachedFunction = type(cache(id))
 
 
-def per_class(function: Callable[[Any], T]) -> Callable[[Any], T]:
+def per_class[T](function: Callable[[Any], T]) -> Callable[[Any], T]:
     """Cache a function of a class."""
     return lru_cache(maxsize=1 << 12)(function)
 
@@ -96,7 +94,7 @@ def read_slot(slot: MemberDescriptorType, value: Any) -> Any:
     """Return the value of a slot, without running any of the object's own code."""
     try:
         return slot.__get__(value)
-    except (AttributeError, ValueError):  # ValueError: an empty cell
+    except AttributeError, ValueError:  # ValueError: an empty cell
         return UNSET
 
 

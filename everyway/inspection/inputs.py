@@ -101,7 +101,7 @@ def digest_input(name: str) -> str:
             return ABSENT
         with open(name, "rb") as file:
             return hashlib.file_digest(file, "blake2b").hexdigest()
-    except (KeyError, OSError, ValueError):
+    except KeyError, OSError, ValueError:
         return ABSENT
 
 
@@ -124,7 +124,7 @@ def _intercept_reads() -> None:
         import sqlite3
 
         listeners[sqlite3.connect] = lambda caller, database, *_, **__: _on_path(caller, database)
-    # NumPy's loadtxt keeps ``open`` in a table, and Path.glob keeps its functions in a class since Python 3.13.
+    # NumPy's loadtxt keeps ``open`` in a table, and Path.glob keeps its functions in a class.
     if numpy_files := sys.modules.get("numpy.lib._datasource"):
         listeners[numpy_files.open] = _on_open
     if globber := vars(glob).get("_StringGlobber"):
@@ -215,7 +215,7 @@ def _record(name: str) -> None:
     try:
         status = os.stat(name)
         digest = _digest_version(name, status.st_ino, status.st_size, status.st_ctime_ns, status.st_mtime_ns)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         digest = digest_input(name)
     for inputs in _recordings:
         merge_inputs(inputs, {name: digest})

@@ -1,18 +1,16 @@
-"""Lazy imports (PEP 810). Since Python 3.15, a global variable may hold a placeholder until its first use."""
+"""Lazy imports (PEP 810): a global variable may hold a placeholder until its first use."""
 
 from __future__ import annotations
 
-import types
 from collections.abc import Mapping
 from contextlib import suppress
+from types import LazyImportType
 from typing import Any
-
-_PLACEHOLDER_TYPE = getattr(types, "LazyImportType", None)
 
 
 def is_lazy_import(value: object) -> bool:
     """Return whether a value is the placeholder of an import that has not run yet."""
-    return type(value) is _PLACEHOLDER_TYPE
+    return type(value) is LazyImportType
 
 
 def resolve_lazy_import(namespace: dict[str, Any], name: str) -> None:

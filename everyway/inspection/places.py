@@ -9,14 +9,12 @@ from inspect import getfile, getsourcelines, unwrap
 from pathlib import Path
 from traceback import walk_tb
 from types import FrameType
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from everyway.support.errors import EverywayError, ModelError, Place, describe_failure, is_debugger_quit
 
 from .ownership import Owner, owner_of
 
-P = ParamSpec("P")
-T = TypeVar("T")
 _DEPENDENCIES = ("typer", "click", "rich", "numpy", "scipy")
 """Packages that everyway calls. An error in them is a model's only if the model is on the stack too."""
 
@@ -39,7 +37,7 @@ def forbid_exit() -> Iterator[None]:
         ) from error
 
 
-def about_member(name: str) -> Callable[[Callable[P, T]], Callable[P, T]]:
+def about_member[**P, T](name: str) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Decorate a function that validates a member of its first argument, so that its model errors point there."""
 
     def decorate(function: Callable[P, T]) -> Callable[P, T]:
@@ -116,7 +114,7 @@ def member_place(owner: object, name: str = "") -> Place | None:
         return place
     try:
         return Place(Path(getfile(kind)).name, getsourcelines(kind)[1])
-    except (OSError, TypeError):  # typed into an interactive session
+    except OSError, TypeError:  # typed into an interactive session
         return None
 
 

@@ -22,7 +22,7 @@ IsModelFile = Callable[[str, str], bool]
 """Returns whether a module belongs to the model, given its name and its file."""
 
 _GLOBAL_OPERATIONS = ("LOAD_GLOBAL", "STORE_GLOBAL", "DELETE_GLOBAL", "LOAD_NAME")
-_ATTRIBUTE_OPERATIONS = ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR", "DELETE_ATTR")
+_ATTRIBUTE_OPERATIONS = ("LOAD_ATTR", "STORE_ATTR", "DELETE_ATTR")
 
 
 class Reference(NamedTuple):
@@ -106,7 +106,7 @@ def numbers_in(code: CodeType) -> list[Any]:
         instruction.argval
         for one in nested_codes(code)
         for instruction in _instructions(one)
-        if instruction.opcode in dis.hasconst or instruction.opname == "LOAD_SMALL_INT"  # since Python 3.14
+        if instruction.opcode in dis.hasconst or instruction.opname == "LOAD_SMALL_INT"
         if isinstance(instruction.argval, int | float | tuple | frozenset)
     ]
 
@@ -245,7 +245,7 @@ def _reads_of(node: ast.AST) -> Iterator[_Read]:
 def _parse(source: bytes) -> ast.Module:
     try:
         return ast.parse(source)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return ast.Module([], [])
 
 

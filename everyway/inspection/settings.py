@@ -102,5 +102,5 @@ def _contents(name: str) -> tuple[str, set[str]]:
 def _answer(query: Callable[[], object]) -> object:
     try:
         return query()
-    except (OSError, TypeError, ValueError):  # the module has caught the same error
+    except OSError, TypeError, ValueError:  # the module has caught the same error
         return None

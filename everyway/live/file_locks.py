@@ -61,7 +61,7 @@ class LockRequest:
                 fcntl.flock(descriptor, self.mode | fcntl.LOCK_NB)
             else:
                 fcntl.lockf(descriptor, self.mode | fcntl.LOCK_NB, *self.region)
-        except (BlockingIOError, PermissionError):
+        except BlockingIOError, PermissionError:
             return False
         finally:
             os.close(descriptor)

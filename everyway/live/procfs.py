@@ -13,7 +13,7 @@ def read(path: str) -> bytes:
             return os.read(descriptor, 2048)
         finally:
             os.close(descriptor)
-    except (FileNotFoundError, ProcessLookupError, PermissionError):
+    except FileNotFoundError, ProcessLookupError, PermissionError:
         return b""
 
 
@@ -36,7 +36,7 @@ def threads(pid: int) -> list[int]:
     """Return the ids of a process's threads."""
     try:
         return [int(name) for name in os.listdir(f"/proc/{pid}/task")]
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return []
 
 

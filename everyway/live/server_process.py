@@ -7,14 +7,12 @@ import shutil
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from everyway.language import UsageError
 from everyway.support.supervisor import Supervisor
 
 from .shim import LIBRARY_PATH, Page, preload_environment
-
-Client = TypeVar("Client")
 
 
 class ServerProcess:
@@ -44,7 +42,7 @@ class ServerProcess:
         command = ["env", *variables, *command]
         self._supervisor = Supervisor(command, folder, stop_signal, server_environment(), identity)
 
-    def wait_for(self, connect: Callable[[], Client], page: Page, attached: int) -> Client:
+    def wait_for[Client](self, connect: Callable[[], Client], page: Page, attached: int) -> Client:
         """Return the first connection that succeeds; ``attached`` is the page's count from before the start.
 
         Raises ``UsageError`` with the server's log if it does not start, or ignores the virtual clock.

@@ -240,7 +240,7 @@ def _is_memory_short() -> bool:
     try:
         with _reserve(AMPLE_BYTES):
             return address_limit() is not None
-    except (OSError, MemoryError):
+    except OSError, MemoryError:
         return True
 
 

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from .address_space import require_library
-
-Vertex = TypeVar("Vertex")
-Label = TypeVar("Label")
 
 FEW = 200_000
 """Up to this number of edges, pure Python finishes in less time than importing SciPy takes."""
 
 
-def reachable_from(starts: Iterable[Vertex], successors: Callable[[Vertex], Iterable[Vertex]]) -> set[Vertex]:
+def reachable_from[Vertex](
+    starts: Iterable[Vertex], successors: Callable[[Vertex], Iterable[Vertex]]
+) -> set[Vertex]:
     """Return the vertices to which a path leads from one of ``starts``, including these."""
     found = set(starts)
     waiting = list(found)
@@ -58,7 +57,7 @@ def components_of(count: int, before: Any, after: Any) -> Any:
     return components(np.searchsorted(edges, np.arange(count + 1) * count), edges % count)
 
 
-def cyclic_components(
+def cyclic_components[Vertex, Label](
     edges: Sequence[tuple[Vertex, Label, Vertex]],
 ) -> list[list[tuple[Vertex, Label, Vertex]]]:
     """Return the edges within each SCC that has any. An edge is a source, a label and a target."""

@@ -98,7 +98,7 @@ class NoTerminalError(UsageError):
 
 
 def is_debugger_quit(error: BaseException) -> bool:
-    """Return whether an exception is a debugger's command to quit. Since Python 3.14, pdb calls ``sys.exit``."""
+    """Return whether an exception is a debugger's command to quit. For that, pdb may call ``sys.exit``."""
     from bdb import BdbQuit
     from traceback import walk_tb
 
@@ -155,6 +155,8 @@ def _is_slip_for(typed: str, name: str) -> bool:
         return True
     if sorted(typed) == sorted(name):  # swapped letters
         return True
-    if len(typed) == len(name) > 1 and sum(map(str.__ne__, typed, name)) == 1:  # one wrong letter
+    if (
+        len(typed) == len(name) > 1 and sum(map(str.__ne__, typed, name, strict=True)) == 1
+    ):  # one wrong letter
         return True
     return difflib.SequenceMatcher(None, typed, name).ratio() >= _MIN_SIMILARITY

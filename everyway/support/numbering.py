@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Hashable
-from typing import Generic, TypeVar
-
-T = TypeVar("T", bound=Hashable)
 
 
-class Numbering(Generic[T]):
+class Numbering[T: Hashable]:
     """Gives each distinct value a number, counting from 0."""
 
     def __init__(self) -> None:

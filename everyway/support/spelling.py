@@ -5,11 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TypeVar
 
 from .errors import UsageError, did_you_mean
-
-T = TypeVar("T")
 
 _typed_variant = ContextVar("typed_variant", default="")
 
@@ -24,7 +21,7 @@ def match_case(name: str, known: Collection[str]) -> str:
     return matches[0] if len(matches) == 1 else name
 
 
-def find_variant(name: str, variants: Mapping[str, T], owner: str) -> T:
+def find_variant[T](name: str, variants: Mapping[str, T], owner: str) -> T:
     """Return a variant of a model or a theory by name. Raises ``UsageError``, with a suggestion, if there is none."""
     name = match_case(name, variants)
     if name not in variants and name.lower() == "textbook" and "as-noted" in variants:

@@ -5,15 +5,11 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Callable, Hashable
-from typing import Generic, TypeVar
 
 from attrs import evolve
 
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import PropertyKind
-
-Setting = TypeVar("Setting", bound=Hashable)
-"""The faults and the parameters of a search. A single check has only one setting."""
 
 
 def removes_doubt(verdict: Verdict, *, is_pruned: bool, is_audited: bool) -> bool:
@@ -33,7 +29,7 @@ def removes_doubt(verdict: Verdict, *, is_pruned: bool, is_audited: bool) -> boo
     return not is_pruned
 
 
-class Doubts(Generic[Setting]):
+class Doubts[Setting: Hashable]:
     """The unconfirmed results of all searches of one command, and the passes that may outweigh them.
 
     Args:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 from everyway.support.address_space import address_limit, address_space_left
 from everyway.support.errors import UsageError
@@ -13,8 +12,6 @@ from everyway.support.errors import UsageError
 from .deadline import AbortedError, run_until
 from .limits import Limits
 from .memory import MemoryBudget, format_size, in_use
-
-T = TypeVar("T")
 
 FREE_CPU_SECONDS = 1.0
 FREE_BYTES = 64 << 20
@@ -32,7 +29,7 @@ class BuildLimitError(UsageError):
     code = "build-limit"
 
 
-def build_within(limits: Limits, build: Callable[[], T]) -> T:
+def build_within[T](limits: Limits, build: Callable[[], T]) -> T:
     """Return the result of ``build``. Raises ``BuildLimitError`` if it exceeds the limit on time or memory."""
     meter, had_room = _Meter(limits), address_space_left() >= FREE_BYTES
     try:

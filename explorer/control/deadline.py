@@ -11,7 +11,6 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TypeVar
 
 from everyway.support.address_space import address_limit, raising_memory_errors
 from everyway.support.early_end import ending_early_if
@@ -20,8 +19,6 @@ from .check_limits import CheckLimits, current_limits
 from .interrupts import is_cancelled, is_interrupted
 from .memory import MEASURE_SECONDS, MemoryOverrun, in_use, is_address_space_used_up
 from .watchdog import Interruption, Watchdog
-
-T = TypeVar("T")
 
 POLL_SECONDS = 0.05
 REPEAT_SECONDS = 0.3
@@ -41,7 +38,7 @@ class AbortedError(Exception):
     """The work was aborted, or not started, because its deadline had passed."""
 
 
-def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None) -> T:
+def run_until[T](deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None) -> T:
     """Call ``work`` in this thread and return its result.
 
     A blocking call into C is aborted only when it returns.
@@ -147,13 +144,13 @@ def abort_condition(max_memory: int | None) -> Callable[[], bool]:
     return lambda: is_cancelled() or in_use() > ABORT_AT_MEMORY * max_memory
 
 
-def try_until(
+def try_until[T](
     deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None
 ) -> T | None:
     """Like ``run_until``, but return None if time or memory ran out. ``must_abort`` defaults to ``end_of_check``."""
     try:
         return run_until(deadline, work, must_abort or end_of_check())
-    except (AbortedError, MemoryError):
+    except AbortedError, MemoryError:
         return None
 
 

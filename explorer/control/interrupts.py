@@ -22,12 +22,9 @@ from contextlib import contextmanager
 from functools import wraps
 from itertools import takewhile
 from types import FrameType
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from everyway.inspection.ownership import Owner, owner_of
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 SIGNAL_DEBOUNCE_SECONDS = 0.2
 """Signals closer together than this count as one. `timeout` sends SIGTERM to both the process and its group."""
@@ -104,7 +101,7 @@ def propagating_interrupts() -> Iterator[None]:
             raise KeyboardInterrupt
 
 
-def stops_test_run(assertion: Callable[P, T]) -> Callable[P, T]:
+def stops_test_run[**P, T](assertion: Callable[P, T]) -> Callable[P, T]:
     """Make an assertion raise ``KeyboardInterrupt`` after a signal. A test runner goes on after any other result."""
 
     @wraps(assertion)

@@ -90,7 +90,7 @@ def _left_in_cgroups(root: Path) -> Iterator[int]:
     """Yield the bytes left in each cgroup that contains this process. The page cache counts as free."""
     try:
         groups = dict(line.split(":", 2)[1:] for line in (root / "proc/self/cgroup").read_text().splitlines())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return
     for controller, (limits, usage, prefix) in _CONTROL_GROUPS.items():
         own = Path(groups.get(controller, "").lstrip("/"))

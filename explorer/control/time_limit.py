@@ -13,7 +13,6 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TypeVar
 
 from everyway.support.address_space import raising_memory_errors
 
@@ -26,7 +25,6 @@ from .stop_reason import StopReason
 from .stuck_calls import CallSampler
 from .watchdog import Interruption, Watchdog, lost_interruptions
 
-T = TypeVar("T")
 ProgressCallback = Callable[[Statistics, int], None]
 """Called with the statistics and the number of states still to expand, possibly from another thread."""
 
@@ -140,7 +138,7 @@ class TimeLimit:
         finally:
             self._may_interrupt = outer
 
-    def try_call(self, work: Callable[[], T]) -> T | None:
+    def try_call[T](self, work: Callable[[], T]) -> T | None:
         """Call ``work`` after the search, and return its result, or None if the work was cut short.
 
         That happens if time or memory runs out, or after an interrupt if the caller has asked for partial results.
@@ -227,7 +225,7 @@ class TimeLimit:
         """Seconds left."""
         return self._deadline - time.monotonic()
 
-    def each(self, make: Callable[[], Iterable[T]]) -> Iterator[T]:
+    def each[T](self, make: Callable[[], Iterable[T]]) -> Iterator[T]:
         """Yield the items of a model's iterator, each under the time limit."""
         with self:
             items = iter(make())

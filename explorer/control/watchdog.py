@@ -2,8 +2,7 @@
 
 An asynchronous exception can arrive between any two instructions, and some code does not survive that:
 
-- Starting a thread. Until the new thread runs, CPython 3.11 gives it the id of its creator, so it receives the
-  exception instead, dies, and leaves ``Thread.start`` waiting forever.
+- Starting a thread, which may then run although ``Thread.start`` has failed.
 - The rest of ``threading``, which may be left holding a lock.
 - An import: a half-imported extension stays broken.
 - The constructor of an object with a finalizer, which then fails or frees what it does not own.
@@ -97,10 +96,7 @@ class Watchdog:
         return [frame for frame in _stack(sys._current_frames().get(thread)) if frame not in self._callers]
 
     def interrupt(self, thread: int, exception: type[BaseException]) -> bool:
-        """Raise an exception in a thread as soon as it runs Python code; return False if that is unsafe now.
-
-        Never cancel it: CPython 3.11 then keeps its "pending" flag set, and loops forever under ``sys.settrace``.
-        """
+        """Raise an exception in a thread as soon as it runs Python code; return False if that is unsafe now."""
         innermost = sys._current_frames().get(thread)
         if innermost is None:
             return False
@@ -139,7 +135,7 @@ def _record_lost_interruption(unraisable: UnraisableHookArgs) -> bool:
 
 def _stack(frame: FrameType | None) -> list[FrameType]:
     frames = []
-    # While the other thread runs, CPython 3.11 has been seen to return an object that is no frame as ``f_back``.
+    # While the other thread runs, CPython has been seen to return an object that is no frame as ``f_back``.
     while isinstance(frame, FrameType):
         frames.append(frame)
         frame = frame.f_back

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Generic
 
 from attrs import evolve, frozen
 
-from everyway.explorer.engine import Search_co
+from everyway.explorer.engine import Explored
 from everyway.explorer.growth.parts import Growth
 from everyway.explorer.safeguards.audit import Audit
 from everyway.explorer.verdict import Verdict
@@ -15,10 +14,10 @@ from everyway.language.finding import Finding
 
 
 @frozen
-class Decision(Generic[Search_co]):
+class Decision[Search: Explored]:
     """A finished search and its audit."""
 
-    search: Search_co
+    search: Search
     audit: Audit
     operations: int
     """The operations of the search, without those that answered the audit."""
@@ -37,10 +36,10 @@ class Decision(Generic[Search_co]):
         """The verdict on each property, as revised by the audit."""
         return self.audit.verdicts
 
-    def with_verdicts(self, verdicts: Iterable[Verdict]) -> Decision[Search_co]:
+    def with_verdicts(self, verdicts: Iterable[Verdict]) -> Decision[Search]:
         """Return a copy with other verdicts."""
         return evolve(self, audit=evolve(self.audit, verdicts=tuple(verdicts)))
 
-    def with_more_work(self, work: float) -> Decision[Search_co]:
+    def with_more_work(self, work: float) -> Decision[Search]:
         """Return a copy with more ``work_beyond``."""
         return evolve(self, work_beyond=self.work_beyond + work)

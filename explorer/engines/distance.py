@@ -84,10 +84,10 @@ class ViolationDistances:
             if found is None:
                 return [UNKNOWN] * len(states)
             numbers = self._numbers_of(states)
-        except (AbortedError, MemoryError):  # the search may be inconsistent now
+        except AbortedError, MemoryError:  # the search may be inconsistent now
             self._search, self._found = None, {}
             return [UNKNOWN] * len(states)
-        except (EverywayError, NotSymmetricError, TimeoutError):
+        except EverywayError, NotSymmetricError, TimeoutError:
             # The search ended before the model was evaluated on some of these states, and there it raises an error or
             # breaks its declared symmetry. Or the graph needs too much time.
             self._found[verdict.property] = None
@@ -100,7 +100,7 @@ class ViolationDistances:
             try:
                 found = run_until(deadline, partial(self.search.distances, prop, states), end_of_check())
                 self._seconds_left = deadline - time.monotonic()
-            except (AbortedError, MemoryError):
+            except AbortedError, MemoryError:
                 self._seconds_left = 0
         return [UNKNOWN] * len(states) if found is None else [NEVER if one is None else one for one in found]
 
@@ -145,7 +145,7 @@ class ViolationDistances:
         graph.is_expanded[expanded] = True
         for block in self._search.edges(expanded):
             self._check_clock()
-            steps = _Edges(*map(np.asarray, block, (np.int32, np.int32, np.bool_, np.bool_)))
+            steps = _Edges(*map(np.asarray, block, (np.int32, np.int32, np.bool_, np.bool_), strict=False))
             is_known = steps.after >= 0
             graph.is_expanded[steps.before[~is_known]] = False
             graph.blocks.append(_Edges(*(column[is_known] for column in steps)))

@@ -180,7 +180,7 @@ class Constants(Fingerprints):
             self.modules.add(str(base.__module__))
             self.has_user_code |= self._owns(base)
             for name, value in list(vars(base).items()) if self._owns(base) else ():
-                if name.startswith("__annotate"):  # from Python 3.14 on; it closes over the whole namespace
+                if name.startswith("__annotate"):  # it closes over the whole namespace
                     continue
                 if isinstance(value, FunctionType):
                     self(value)

@@ -147,7 +147,7 @@ def _file_of(name: str) -> Path | None:
     if module is None and not is_support(name.partition(".")[0]):
         try:
             found = importlib.util.find_spec(name)
-        except (ImportError, ValueError, AttributeError):
+        except ImportError, ValueError, AttributeError:
             return None
         place = found.origin if found is not None else None
     return Path(place) if place and place.endswith(".py") and Path(place).is_file() else None

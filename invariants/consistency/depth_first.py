@@ -5,11 +5,9 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from typing import Generic, TypeVar
 
 from attrs import frozen
 
-Configuration = TypeVar("Configuration", bound=Hashable)
 Taken = tuple[int, ...]
 """The indices of the operations that take effect in one step, in order."""
 _Path = tuple[Taken, "_Path"] | None
@@ -17,7 +15,7 @@ _Path = tuple[Taken, "_Path"] | None
 
 
 @frozen
-class SearchResult(Generic[Configuration]):
+class SearchResult[Configuration: Hashable]:
     """The result of a search."""
 
     is_done: bool
@@ -27,7 +25,7 @@ class SearchResult(Generic[Configuration]):
     """The configuration after that order."""
 
 
-def depth_first(
+def depth_first[Configuration: Hashable](
     initial: Configuration,
     successors: Callable[[Configuration], Sequence[tuple[Taken, Configuration]]],
     progress: Callable[[Configuration], int],

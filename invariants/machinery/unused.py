@@ -94,7 +94,7 @@ def _unread_globals(source: str) -> frozenset[str] | None:
     """Return the names that a module assigns and never reads; None if it is being edited."""
     try:
         table = symtable.symtable(source, "<model>", "exec")
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return None
     defined = frozenset(symbol.get_name() for symbol in table.get_symbols() if symbol.is_assigned())
     return defined.difference(_globals_read(table))

@@ -373,7 +373,7 @@ class ModelCode:
         for name, value in list(vars(kind).items()):
             if name.startswith("__") and not (is_code(value) or _wrapped_functions(value)):
                 continue
-            if name.startswith("__annotate"):  # Python 3.14 computes annotations with this function
+            if name.startswith("__annotate"):  # Python computes annotations with this function
                 continue
             self._values.append(value)
             self._has_cached_properties |= type(value) is functools.cached_property

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
-from typing import Any, TypeVar
+from typing import Any
 
 from everyway.inspection.places import about_member, member_place
 from everyway.language.copying import with_fields
@@ -21,8 +21,6 @@ from everyway.support.naming import order_key
 
 from .behaviour import check_hashable
 from .function_fields import with_interned_functions
-
-E = TypeVar("E", bound=Enum)
 
 MAX_NODES = 1_000
 """The engines keep data for each pair of nodes, so a larger system would exhaust the memory before its first step."""
@@ -243,7 +241,7 @@ def check_tones(protocol: Protocol) -> None:
             )
 
 
-def parse_member(kind: type[E], word: E | str) -> E:
+def parse_member[E: Enum](kind: type[E], word: E | str) -> E:
     """Return the enum member with this value."""
     try:
         return kind(word)

@@ -8,15 +8,13 @@ from __future__ import annotations
 
 from functools import partial
 from types import FunctionType, MethodType
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakSet
 
 import attrs
 
 from everyway.inspection.references import closure_of, defaults_of
 from everyway.language.copying import with_fields
-
-T = TypeVar("T")
 
 _FUNCTIONS = (FunctionType, MethodType, partial)
 MAX_NESTING = 5
@@ -25,7 +23,7 @@ MAX_NESTING = 5
 _interned: WeakSet[Any] = WeakSet()
 
 
-def with_interned_functions(holder: T) -> T:
+def with_interned_functions[T](holder: T) -> T:
     """Return a node or an observer in which each function is the first of those with the same code and values."""
     kind: Any = type(holder)
     changes = {}

@@ -8,7 +8,7 @@ In Python, ``&`` and ``|`` bind more tightly than ``==`` and ``<``, so compariso
 
 from __future__ import annotations
 
-from typing import Any, ClassVar, Generic, NoReturn, TypeVar
+from typing import Any, ClassVar, NoReturn
 
 from attrs import field, frozen
 
@@ -114,9 +114,6 @@ class Quorum(Sort):
     __slots__ = ()
 
 
-S = TypeVar("S", bound=Sort)
-
-
 class Relation:
     """A relation over sorts, as in ``voted = Relation(Acceptor, Ballot, Value)``. Without sorts it is a flag.
 
@@ -139,7 +136,7 @@ class Relation:
         return f"{self.name}({', '.join(kind.word() for kind in self.sorts)})"
 
 
-class Function(Generic[S]):
+class Function[S: Sort]:
     """A total function, as in ``term = Function(Server, to=Term)``. ``self.term(s)`` builds a term for its value.
 
     A ``fixed`` function never changes. Prefer a relation where possible, because functions between sorts can take a
@@ -163,7 +160,7 @@ class Function(Generic[S]):
         return f"{self.name}({', '.join(kind.word() for kind in self.sorts)}): {self.to.word()}"
 
 
-def constant(sort: type[S]) -> Function[S]:
+def constant[S: Sort](sort: type[S]) -> Function[S]:
     """Declare a fixed element: ``writer = constant(Node)``; ``self.writer()`` is the term."""
     return Function(to=sort, fixed=True)
 

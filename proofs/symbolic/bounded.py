@@ -151,7 +151,7 @@ def search(
     for length in range(first, depth + 1):
         try:
             path = run_until(deadline or math.inf, partial(bounded.at, length))
-        except (SolverGaveUpError, AbortedError):
+        except SolverGaveUpError, AbortedError:
             return BoundedAnswer(done, None, why="the time limit was reached")
         except MemoryError as error:
             return BoundedAnswer(done, None, why=describe_lack_of_memory(error))

@@ -154,7 +154,7 @@ def decide(
                     why = proof.why
         except TooManyClausesError as error:
             why = str(error)
-        except (SolverGaveUpError, AbortedError):
+        except SolverGaveUpError, AbortedError:
             why = "the time limit was reached before a proof was found"
         except MemoryError as error:
             why = describe_lack_of_memory(error)

@@ -59,7 +59,7 @@ SINGLE, AUTOMATIC = "everyway-check/2", "everyway-frontier/1"
 @pytest.fixture(autouse=True)
 def _in_empty_folder_on_one_core(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("os.sched_getaffinity", lambda _: {0}, raising=False)
+    monkeypatch.setattr("os.process_cpu_count", lambda: 1)
 
 
 def route_and_exit_code(everyway, model, options):

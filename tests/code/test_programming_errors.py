@@ -106,7 +106,7 @@ def test_errors_that_are_handled_by_name_or_declared_are_not_violations():
             except Exception:
                 await shop.note("rolled back")
                 raise
-        except (KeyError, AttributeError):
+        except KeyError, AttributeError:
             return hasattr("A", "lowr")
 
     assert check(Trade((handled,)), anything).outcome is Outcome.HOLDS

@@ -3,7 +3,6 @@
 import pickle
 import random
 import sqlite3
-import sys
 from contextlib import closing
 from functools import cache, partial
 
@@ -182,7 +181,6 @@ def test_what_a_statement_triggers_is_part_of_its_transaction(statement):
         call(db, db.state, statement, statement)
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="sqlite3 has autocommit= from Python 3.12 on")
 def test_autocommit_may_be_off():
     class Manual(SqliteSql):
         def bare(self, sql):

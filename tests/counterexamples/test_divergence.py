@@ -168,7 +168,7 @@ def test_a_parameter_of_a_local_type_does_not_prevent_the_comparison():
     @frozen
     class Generous(Till):
         variant = "generous"
-        coupon: "Coupon | None" = None
+        coupon: Coupon | None = None
 
         def price(self):
             return 0

@@ -16,7 +16,7 @@ from everyway.counterexamples.drawing.render import save
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
-PACKAGE, VERSION = "@mermaid-js/tiny", "11.12.0"
+PACKAGE, VERSION = "@mermaid-js/tiny", "12.4.0"
 """Mermaid's own build without dependencies. It has the whole parser and renderer of sequence diagrams."""
 DRAW = """
 mermaid.render("diagram", %s).then(({svg}) => {

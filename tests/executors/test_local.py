@@ -43,7 +43,7 @@ V1 = "4:memory:/other\n3:cpu,cpuacct:/jobs/one\n"
     ],
 )
 def test_cpu_quotas_limit_the_number_of_workers(tmp_path, monkeypatch, membership, files, expected):
-    monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(16), raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 16)
     contents = {f"sys/fs/cgroup/{name}": f"{text}\n" for name, text in files.items()}
     for name, text in {"proc/self/cgroup": membership, **contents}.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

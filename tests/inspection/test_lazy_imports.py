@@ -1,4 +1,4 @@
-"""A lazy import of Python 3.15 has the same effect on a check as an ordinary one."""
+"""A lazy import has the same effect on a check as an ordinary one."""
 
 import importlib
 import sys
@@ -8,8 +8,6 @@ import pytest
 
 from everyway import ModelError, Outcome, UsageError, check
 from everyway.testing import load_module
-
-pytestmark = pytest.mark.skipif(sys.version_info < (3, 15), reason="needs lazy imports")
 
 MODEL = """
 {statement}

@@ -1,7 +1,6 @@
-"""Models without ``from __future__ import annotations``, whose annotations Python 3.14 evaluates on demand."""
+"""Models without ``from __future__ import annotations``, whose annotations Python evaluates on demand."""
 
 import runpy
-import sys
 
 import pytest
 from attrs import frozen
@@ -85,7 +84,6 @@ class Switch(Shared):
 
 def test_annotations_may_use_names_that_only_type_checkers_import(tmp_path):
     file = tmp_path / "typed.py"
-    future = "" if sys.version_info >= (3, 14) else "from __future__ import annotations"
-    file.write_text(future + UNDEFINED_NAMES)
+    file.write_text(UNDEFINED_NAMES)
     names = runpy.run_path(str(file))
     assert [check(names[name]()).statistics.states for name in ("Alone", "Switch")] == [3, 2]

@@ -1,6 +1,5 @@
 """Equal collections that iterate in different orders are refused, because a search would merge them."""
 
-import builtins
 from collections.abc import Set
 
 import pytest
@@ -26,18 +25,6 @@ from everyway.explorer import Check
 from everyway.explorer.provenance.corrections import corrections_since
 from everyway.language.purity.equality import difference_of
 
-
-class HashableDict(dict):
-    """Has the order, equality and hash of the ``frozendict`` of Python 3.15."""
-
-    def __hash__(self):
-        return hash(frozenset(self.items()))
-
-    def __or__(self, other):
-        return HashableDict({**self, **other})
-
-
-frozendict = getattr(builtins, "frozendict", HashableDict)
 REFUSAL = r"(?s)\.replies.* is a \w+ with the order \['.', '.'\] in one state.*Use everyway.Map"
 ENGINES = [{}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}, {"search": "dfs"}]
 

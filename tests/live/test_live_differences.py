@@ -620,7 +620,7 @@ def test_a_request_can_fail_before_it_is_executed(live, tmp_path):
         try:
             sql("UPDATE account SET cents = 1")
             connect_redis(retry=None).set("n", 1)
-        except (psycopg.OperationalError, redis.ConnectionError):
+        except psycopg.OperationalError, redis.ConnectionError:
             pass
 
     sql(ACCOUNTS)

@@ -145,7 +145,7 @@ def test_node_postgres(live, tmp_path):
         "--ignore-scripts",
         "--prefix",
         tmp_path,
-        "pg@8.13.1",
+        "pg@8.23.1",
     ]
     subprocess.run(install, check=True, capture_output=True)
     sql(ACCOUNTS)

@@ -149,7 +149,7 @@ def test_timeouts_run_on_the_virtual_clock(live, setting):
             db.execute(f"SET {setting} = '30s'")
             try:
                 db.execute("UPDATE account SET cents = 2")
-            except (psycopg.errors.LockNotAvailable, psycopg.errors.QueryCanceled):
+            except psycopg.errors.LockNotAvailable, psycopg.errors.QueryCanceled:
                 return round(time.time() - began)
 
     assert outcomes(live, {"holder": holder, "waiter": waiter}, lambda run: run.results["waiter"]) == [

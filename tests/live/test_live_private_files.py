@@ -95,7 +95,7 @@ def test_private_files_behave_like_real_ones(live, tmp_path, monkeypatch):
     expected = [change_at_random(make_tree(tmp_path / f"real{seed}"), seed) for seed in seeds]
     roots = [make_tree(tmp_path / f"private{seed}") for seed in seeds]
     before = describe(tmp_path)
-    assert run_actor(live, lambda: list(map(change_at_random, roots, seeds))) == expected
+    assert run_actor(live, lambda: list(map(change_at_random, roots, seeds, strict=True))) == expected
     assert describe(tmp_path) == before
 
 

@@ -111,7 +111,7 @@ async def handle(script, db, memory, lock):
     seen = []
     try:
         await interpret(script, seen, db, memory, lock)
-    except (ValueError, ExceptionGroup):
+    except ValueError, ExceptionGroup:
         seen.append("failed")
     return tuple(seen)
 

@@ -22,7 +22,6 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
-from typing import TypeVar
 
 sys.path.append(str(Path(__file__).resolve().parent.parent))  # the generators of all tests
 
@@ -36,7 +35,6 @@ from everyway import System, UsageError
 from everyway.support.naming import counted
 from everyway.support.quantity import parse_duration
 
-T = TypeVar("T")
 MAX_REFERENCE_STATES, MAX_TABLE_STATES = 300, 3_000
 """A system between these sizes is compared with the table engine, which is faster."""
 
@@ -46,7 +44,7 @@ def drawn(seed: int) -> Combination:
     return example_of(combinations(), seed)
 
 
-def example_of(strategy: hypothesis.strategies.SearchStrategy[T], seed: int) -> T:
+def example_of[T](strategy: hypothesis.strategies.SearchStrategy[T], seed: int) -> T:
     """Return Hypothesis's second example, as the first is the simplest one."""
     found = []
     ignore_source_constants()

@@ -2,28 +2,28 @@
 # Builds the source distribution, from that the wheel, and installs it in a fresh environment beside a project that
 # has packages called models, explorer, invariants, counterexamples and tests: nothing may collide.
 #
-# Usage: check_wheel.sh SOURCE BUILD_PYTHON INSTALL_PYTHON, where SOURCE is a copy of the repository without build
-# products. `.ci/run wheel` calls it.
+# Usage: check_wheel.sh SOURCE PYTHON, where SOURCE is a copy of the repository without build products.
+# `.ci/run wheel` calls it.
 set -euo pipefail
-source=$1 build_python=$2 install_python=$3
+source=$1 python=$2
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # From elsewhere: Python would look for modules in the repository's folders first.
 cd "$work"
-"$build_python" -m build --outdir "$work/dist" "$source" > "$work/build.log" 2>&1 || {
+"$python" -m build --outdir "$work/dist" "$source" > "$work/build.log" 2>&1 || {
   cat "$work/build.log"
   exit 1
 }
 wheel=$(echo "$work"/dist/*.whl)
 if [ "$(uname)" = Linux ]; then
-  PATH=$(dirname "$build_python"):$PATH "$build_python" -m auditwheel repair --wheel-dir "$work/dist" "$wheel"
+  PATH=$(dirname "$python"):$PATH "$python" -m auditwheel repair --wheel-dir "$work/dist" "$wheel"
   rm "$wheel"
   wheel=$(ls "$work"/dist/*manylinux*.whl)
 fi
-"$build_python" -m twine check --strict "$work"/dist/*
+"$python" -m twine check --strict "$work"/dist/*
 [[ $wheel == *-py3-none-* && $wheel != *-any.whl ]] || { echo "wrong tag: $wheel" >&2; exit 1; }
-"$install_python" -m venv "$work/.venv"
+"$python" -m venv "$work/.venv"
 # No compiler is on this PATH.
 PATH=$work/.venv/bin pip install --quiet --no-compile --only-binary :all: "$wheel" pytest
 PATH=$work/.venv/bin python "$source/tests/packaging/first_check.py"

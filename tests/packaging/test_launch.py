@@ -133,6 +133,17 @@ def test_an_environment_without_its_python_is_recreated(clone):
     assert (clone.root / ".venv/bin/python").exists()
 
 
+def test_an_environment_of_an_older_python_is_recreated_with_its_extras(clone):
+    clone.run("install", "pdf")
+    [packages] = clone.root.glob(".venv/lib/python*/site-packages")
+    (packages / "older.pth").write_text("import sys; sys.version_info = (3, 11, 7)\n")
+    with open(clone.root / "pyproject.toml", "a") as file:  # as after `git pull`
+        file.write("\n")
+    assert clone.run("list")[:2] == (7, "everyway list\n")
+    assert not (packages / "older.pth").exists()
+    assert clone.installations == [INSTALL.format(".[pdf]")] * 2
+
+
 def test_a_foreign_environment_is_left_alone(clone):
     (clone.root / ".venv").mkdir()
     (clone.root / ".venv" / "pyvenv.cfg").touch()
@@ -170,7 +181,7 @@ subprocess.run = lambda command, **options: run(["false"] if "-m" in command els
 @pytest.mark.parametrize(
     ("arguments", "prelude", "message"),
     [
-        (["list"], "import sys; sys.version_info = (3, 10, 0)", "error: everyway needs Python 3.11 or newer"),
+        (["list"], "import sys; sys.version_info = (3, 14, 0)", "error: everyway needs Python 3.15 or newer"),
         (["install", "pfd"], "", "error: there is no extra 'pfd'. Choose from: "),
     ],
 )

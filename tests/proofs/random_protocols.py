@@ -105,7 +105,7 @@ def answer(module):
     is_inductive = induction.failure({goal: [] for goal in goals}) is None
     try:
         Campaign(translation, promise, goals, lambda _: None).run()
-    except (Uncompared, UnforeseenError):
+    except Uncompared, UnforeseenError:
         return "withheld"
     return "proved" if is_inductive else "not proved"
 

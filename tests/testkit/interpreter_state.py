@@ -27,13 +27,12 @@ def snapshot():
     """Return the settings of the process, by name."""
     process = psutil.Process()
     loggers = {"root": logging.root, **logging.root.manager.loggerDict}
-    monitoring = getattr(sys, "monitoring", None)
     return {
         "audit hooks": len(_audit_hooks),
         "hooks": (sys.excepthook, sys.unraisablehook, sys.displayhook, threading.excepthook),
         "hooks of coroutines": (sys.get_asyncgen_hooks(), sys.get_coroutine_origin_tracking_depth()),
         "tracing": (sys.gettrace(), sys.getprofile(), threading.gettrace(), threading.getprofile()),
-        "monitoring": monitoring and [monitoring.get_tool(number) for number in range(6)],
+        "monitoring": [sys.monitoring.get_tool(number) for number in range(6)],
         "sys.path": list(sys.path),
         "finders": (list(sys.meta_path), list(sys.path_hooks), sys.dont_write_bytecode),
         "streams": (sys.stdin, sys.stdout, sys.stderr, sys.stdout.errors),

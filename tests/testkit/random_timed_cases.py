@@ -13,13 +13,11 @@ from __future__ import annotations
 import itertools
 import random
 import re
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import evolve
 
 from testkit.timed_cases import ANY, INSTANT, Bounds, HandlerSpec, PromiseSpec, TimedCase, fields_of
-
-T = TypeVar("T")
 
 PERIODS = [Bounds(1, 1)] * 3 + [Bounds(2, 2)] * 4 + [Bounds(1, 2), Bounds(1, 2), Bounds(2, 3), Bounds(3, 3)]
 DEADLINES = [Bounds(2, 2), Bounds(3, 3), Bounds(3, 3), Bounds(4, 4), Bounds(4, 4), Bounds(2, 3), Bounds(3, 4)]
@@ -134,7 +132,7 @@ class _Generator:
         self.handlers: list[HandlerSpec] = []
         self.variables: dict[str, str | None] = {}
 
-    def pick(self, *options: T) -> T:
+    def pick[T](self, *options: T) -> T:
         return self.random.choice(options)
 
     def chance(self, probability: float) -> bool:

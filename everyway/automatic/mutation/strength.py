@@ -198,7 +198,7 @@ class MutationRun:
                 elif found is not None:
                     self.attempts.append(found)
                 running.popleft()
-        except (KeyboardInterrupt, AbortedError, MemoryError):
+        except KeyboardInterrupt, AbortedError, MemoryError:
             pass
         finally:
             _broken_under.cache_clear()

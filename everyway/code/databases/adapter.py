@@ -11,7 +11,7 @@ from asyncio import events
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache, lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 from everyway.code.messages import Failure, Request, Result, answer, method_of
 from everyway.code.state.snapshot import ValueSnapshot
@@ -19,8 +19,6 @@ from everyway.inspection.attributes import attributes_of
 from everyway.language import ModelError
 
 from .interruptions import reraising_interruptions
-
-T = TypeVar("T")
 
 CONNECT_FUNCTIONS = (
     ("sqlite3", "connect"),
@@ -197,7 +195,7 @@ async def resolve(value: Any) -> Any:
     return await value if inspect.isawaitable(value) else value
 
 
-def run_on_event_loop(work: Coroutine[Any, Any, T]) -> T:
+def run_on_event_loop[T](work: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine on a real event loop, which drivers need for threads and sockets. Works inside another loop."""
     outer = events._get_running_loop()
     events._set_running_loop(None)

@@ -61,7 +61,7 @@ class Location:
     def has_changed(self) -> bool:
         """Return whether the location's content differs from its initial content, compared by identity."""
         now = self.read()
-        return len(now) != len(self.initial) or not all(map(is_, now, self.initial))
+        return len(now) != len(self.initial) or not all(map(is_, now, self.initial, strict=True))
 
     def change(self) -> Any:
         """Return the value that a snapshot compares once the location has changed."""
@@ -373,7 +373,11 @@ class _Batch:
         objects = [*chain.from_iterable(self._views), *gc.get_referents(*self._holders)]
         if self.unchanged is not None:
             old_lengths, old = self.unchanged
-            if lengths == old_lengths and len(objects) == len(old) and all(map(is_, objects, old)):
+            if (
+                lengths == old_lengths
+                and len(objects) == len(old)
+                and all(map(is_, objects, old, strict=True))
+            ):
                 return []
         found = [one for one in self.locations if one.has_changed()]
         if not found:

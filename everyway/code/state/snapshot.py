@@ -182,7 +182,7 @@ class ValueSnapshot:
             # An iterator's pickle copies the remaining items; its referents say which container they come from.
             shared = self._referents(value) if hasattr(value, "__next__") else ()
             return shared, self._reference(value.__reduce_ex__(4))
-        except (TypeError, ValueError, RuntimeError):
+        except TypeError, ValueError, RuntimeError:
             # A closed stream, an iterator that cannot be pickled, or one whose dict or set has changed.
             raise _UnreadableError from None
 
@@ -401,4 +401,4 @@ def _held(running: Any, code: types.CodeType) -> list[Any]:
     for place, value in enumerate(found[:-1]):
         if isinstance(value, types.FunctionType) and found[place + 1] is code:
             return found[place + 2 :]
-    raise ModelError("this Python does not expose the frames of coroutines; use CPython 3.11 to 3.15.")
+    raise ModelError("this Python does not expose the frames of coroutines; use CPython 3.15.")

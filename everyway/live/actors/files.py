@@ -58,7 +58,7 @@ class Observation(NamedTuple):
 def _version(path: str, aspect: Aspect) -> int | None:
     try:
         status = _stat(path)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     if stat.S_ISREG(status.st_mode):
         return status.st_mtime_ns if status.st_size or aspect != "content" else None
@@ -215,7 +215,7 @@ def _absolute(path: Any) -> str:
     """Return "" for a descriptor, or for something that is no path."""
     try:
         return os.path.abspath(os.fsdecode(path))
-    except (TypeError, ValueError, OSError):
+    except TypeError, ValueError, OSError:
         return ""
 
 

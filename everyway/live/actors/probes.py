@@ -32,7 +32,7 @@ def find_change(before: Reading, after: Reading) -> str | None:
     if isinstance(before, dict) and isinstance(after, dict):
         names = (one for one in before | after if not _is_same(before.get(one, UNSET), after.get(one, UNSET)))
         return next((f".{name}" for name in names), None)
-    return None if len(before) == len(after) and all(map(_is_same, before, after)) else ""
+    return None if len(before) == len(after) and all(map(_is_same, before, after, strict=True)) else ""
 
 
 def _is_same(old: Any, new: Any) -> bool:

@@ -219,7 +219,7 @@ class ActorProcess:
                 has_written = True
             except BlockingIOError:
                 pass
-            except (ConnectionError, KeyError):
+            except ConnectionError, KeyError:
                 continue
             if data:
                 self._unsent[number] = data

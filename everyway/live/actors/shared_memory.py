@@ -389,7 +389,7 @@ def _used_as_a_whole(code: CodeType) -> Iterator[str]:
         name = temporaries.get(name, name)
         if following.opname == "STORE_FAST" and following.argval.startswith("@"):
             temporaries[following.argval] = name
-        elif following.opname not in ("LOAD_ATTR", "LOAD_METHOD") and step.opname not in _NO_USE:
+        elif following.opname != "LOAD_ATTR" and step.opname not in _NO_USE:
             yield name
     for constant in code.co_consts:
         if isinstance(constant, CodeType):

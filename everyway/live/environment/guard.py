@@ -29,7 +29,7 @@ class GuardPlugin:
         }
 
     @pytest.hookimpl(hookwrapper=True, tryfirst=True)
-    def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, Any, None]:
+    def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, Any]:
         """Guard a test from its setup to its teardown."""
         self._session.page.has_helpers = False
         with self._session.guarded(Guard.SOCKETS_AND_PROGRAMS if item in self._tests else Guard.OFF):
@@ -38,7 +38,7 @@ class GuardPlugin:
     @pytest.hookimpl(hookwrapper=True, tryfirst=True)
     def pytest_fixture_setup(
         self, fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
-    ) -> Generator[None, Any, None]:
+    ) -> Generator[None, Any]:
         """Decide for each fixture of a wider scope, since it may be set up or torn down during any test."""
         if request.scope == "function":
             yield

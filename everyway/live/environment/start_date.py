@@ -47,7 +47,7 @@ class StartDatePlugin:
         self._is_active = False
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_setup(self, item: pytest.Item) -> Generator[None, Any, None]:
+    def pytest_runtest_setup(self, item: pytest.Item) -> Generator[None, Any]:
         """Start the virtual clock before the first fixture."""
         if item in self._live_tests:
             self._session.start, self._is_active = EPOCH, True
@@ -59,7 +59,7 @@ class StartDatePlugin:
         yield
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_fixture_setup(self, fixturedef: pytest.FixtureDef[Any]) -> Generator[None, Any, None]:
+    def pytest_fixture_setup(self, fixturedef: pytest.FixtureDef[Any]) -> Generator[None, Any]:
         """Run a shared fixture on the real clock."""
         if not self._is_active or fixturedef not in self._shared:
             yield
@@ -69,7 +69,7 @@ class StartDatePlugin:
         self._start_clock([fixturedef.cached_result[0]] if fixturedef.cached_result else [])
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_teardown(self) -> Generator[None, Any, None]:
+    def pytest_runtest_teardown(self) -> Generator[None, Any]:
         """Return to the real clock, even if the setup failed before ``live``."""
         yield
         self._session.page.now, self._is_active = 0, False

@@ -58,7 +58,7 @@ def interface_of(fake: Fake) -> Callable[[Fake, Request], Response]:
     for count, interface in ((1, _call_function), (2, _call_wsgi), (3, _call_asgi)):
         try:
             inspect.signature(fake).bind(*[None] * count)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             continue
         return interface
     raise UsageError(

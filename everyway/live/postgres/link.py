@@ -462,7 +462,7 @@ class PostgresLink(Link):
         self._idle_since = execution.now
         return answers
 
-    def _wait(self, began: int) -> Generator[LinkStep, None, None]:
+    def _wait(self, began: int) -> Generator[LinkStep]:
         execution, store, pid = self.execution, self.execution.stores.postgres, self._backend.pid
         self._wait_began = execution.now
         if store.awaits_snapshot(pid):

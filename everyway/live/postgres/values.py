@@ -68,7 +68,7 @@ def format_value(data: bytes | None, type_oid: int, *, is_binary: bool) -> str:
     if is_binary and type_oid in _DECODERS:
         try:
             return str(_DECODERS[type_oid](data))
-        except (ArithmeticError, ValueError, struct.error):  # such as an infinite timestamp
+        except ArithmeticError, ValueError, struct.error:  # such as an infinite timestamp
             pass
     if type_oid == _BOOLEAN and data in (b"t", b"f"):
         return "true" if data == b"t" else "false"

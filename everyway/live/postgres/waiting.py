@@ -28,7 +28,7 @@ def exchange(
     backend: Backend,
     data: bytes,
     is_complete: Callable[[list[bytes]], bool],
-    wait: Callable[[], Generator[LinkStep, None, None]],
+    wait: Callable[[], Generator[LinkStep]],
     give_up: float,
 ) -> Generator[LinkStep, None, list[bytes]]:
     """Send messages and return the answers.

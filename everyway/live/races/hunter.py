@@ -111,7 +111,7 @@ class Hunter:
             record: RaceRecord | str = messages.read(self._channel)
         except TimeoutError:
             record = OUT_OF_TIME
-        except (EOFError, OSError):
+        except EOFError, OSError:
             record = "the process that raced it has died"
         if isinstance(record, str):
             raise HunterLostError(record)

@@ -63,7 +63,7 @@ class Project:
                 try:
                     with warnings.catch_warnings(action="ignore"):
                         module = ast.parse(source)
-                except (SyntaxError, ValueError):
+                except SyntaxError, ValueError:
                     continue
                 if _is_test(self._name(path), module) or not self._is_script(path):
                     yield self._name(path), module

@@ -194,7 +194,7 @@ class Race:
         def find_symptoms(other: Policy, give_up: float = limit) -> Symptoms | None:
             try:
                 run = self.observer.run(other, min(give_up, limit), variation=2)
-            except (EndlessError, OutOfTimeError):
+            except EndlessError, OutOfTimeError:
                 return None
             finally:
                 self._clean_up()

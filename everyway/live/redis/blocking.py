@@ -43,7 +43,7 @@ class Blocking:
             else:
                 return None
             return cls(command, keys, round(timeout)) if keys and timeout >= 0 else None
-        except (ValueError, IndexError, OverflowError):
+        except ValueError, IndexError, OverflowError:
             return None
 
     @property

@@ -168,7 +168,7 @@ class RedisLink(Link):
             remove_expired_keys(store.server.admin)
         if name == "EXEC":
             self._queued = None
-        if actor != CHECK and any(map(store.scripts.makes_random_choice, names, commands)):
+        if actor != CHECK and any(map(store.scripts.makes_random_choice, names, commands, strict=True)):
             self._seed_scripts()
         # A script may use keys that it does not declare, so the server is asked what it did.
         with ExitStack() as stack:

@@ -6,7 +6,6 @@ import inspect
 import mmap
 import re
 import sys
-import threading
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from functools import cache, wraps
@@ -91,22 +90,15 @@ class CallCounter:
                 calls[name] += 1
                 self._shared[0] = True
 
-        def profile(frame: FrameType, event: str, _: Any) -> None:
-            if event == "call" and _may_be_fake(frame.f_code):
-                note(frame)
-
-        if monitoring := getattr(sys, "monitoring", None):  # from Python 3.12, and several times as fast
-            tool = next(one for one in (4, 3, 2) if monitoring.get_tool(one) is None)
-            monitoring.use_tool_id(tool, "everyway")
-            monitoring.register_callback(
-                tool,
-                monitoring.events.PY_START,
-                lambda code, _: note(sys._getframe(1)) if _may_be_fake(code) else monitoring.DISABLE,
-            )
-            monitoring.set_events(tool, monitoring.events.PY_START)
-        else:
-            threading.setprofile(profile)
-            sys.setprofile(profile)
+        monitoring = sys.monitoring
+        tool = next(one for one in (4, 3, 2) if monitoring.get_tool(one) is None)
+        monitoring.use_tool_id(tool, "everyway")
+        monitoring.register_callback(
+            tool,
+            monitoring.events.PY_START,
+            lambda code, _: note(sys._getframe(1)) if _may_be_fake(code) else monitoring.DISABLE,
+        )
+        monitoring.set_events(tool, monitoring.events.PY_START)
 
 
 @cache

@@ -71,7 +71,7 @@ def _run_in_turn(observer: Observer, order: tuple[str, ...], give_up: float, var
     names = ", then ".join(order)
     try:
         run = observer.run_in_turn(order, give_up, variation, ticks=variation > 0)
-    except (OutOfTimeError, EndlessError):
+    except OutOfTimeError, EndlessError:
         raise UsageError(f"the serial order {names} does not end. Raise within= or max_steps=.") from None
     if run.outcome is None:
         assert run.result.failure is not None

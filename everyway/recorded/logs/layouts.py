@@ -86,7 +86,7 @@ def decompress_subscription(values: dict[str, Any]) -> Any:
     try:
         with gzip.open(io.BytesIO(base64.b64decode(values["awslogs"]["data"]))) as file:
             return file.read(MAX_BATCH_BYTES).decode()
-    except (KeyError, TypeError, ValueError, OSError, EOFError, zlib.error):
+    except KeyError, TypeError, ValueError, OSError, EOFError, zlib.error:
         return None
 
 

@@ -6,7 +6,6 @@ import traceback
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from functools import cached_property
-from typing import TypeVar
 
 from everyway.explorer.control.memory import (
     DEFAULT_SHARE,
@@ -16,7 +15,6 @@ from everyway.explorer.control.memory import (
 )
 from everyway.language import UsageError
 
-T = TypeVar("T")
 LINE_BYTES, KEY_BYTES = 400, 60
 """Low estimates of the memory for a record, and for each of its keys, in addition to two copies of its text."""
 RECORDS_PER_CHECK = 20_000
@@ -46,7 +44,7 @@ class InputBudget:
         self.add(2 * len(chunk) + LINE_BYTES * lines + KEY_BYTES * (chunk.count(b":") + chunk.count(b"=")))
 
 
-def while_memory_lasts(records: Iterable[T]) -> Iterator[T]:
+def while_memory_lasts[T](records: Iterable[T]) -> Iterator[T]:
     """Yield records, and raise ``MemoryError`` when the memory is nearly used up."""
     for count, record in enumerate(records, 1):
         if count % RECORDS_PER_CHECK == 0 and free_memory() < MIN_FREE_BYTES:

@@ -99,7 +99,7 @@ def parse_time(value: Any) -> int | None:
         try:
             moment = datetime.fromisoformat(value.replace(fraction[0], "") if fraction else value)
             seconds = int(moment.replace(tzinfo=moment.tzinfo or UTC).timestamp())
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return None
         return seconds * 10**9 + (int(fraction[1][:9].ljust(9, "0")) if fraction else 0)
     if type(value) in (int, float) and abs(value) < 1e30 and math.isfinite(value):

@@ -89,7 +89,7 @@ def parse_literal(text: str) -> Any:
     for parse in (json.loads, _parse_python) if len(text) <= MAX_VALUE_CHARS else ():
         try:
             value = json.loads(json.dumps(parse(text), default=_list_set))
-        except (ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
+        except ValueError, SyntaxError, TypeError, RecursionError, MemoryError:
             continue
         return value
     return text

@@ -230,7 +230,7 @@ class Comparison:
             return None
         if len(data) != len(value):
             return False if self._are_items(data, value) else None
-        return _all(map(self.compare, data, value))
+        return _all(map(self.compare, data, value, strict=True))
 
     def _is_absent(self, key: str, keys: Iterable[Any]) -> bool:
         return all(self.compare(key, one) is False for one in keys)

@@ -52,7 +52,7 @@ def unquote(text: str) -> str:
     try:
         with warnings.catch_warnings(action="ignore"):  # for invalid escape sequences
             return str(ast.literal_eval(text))
-    except (ValueError, SyntaxError):
+    except ValueError, SyntaxError:
         return text
 
 

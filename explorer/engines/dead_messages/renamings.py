@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from everyway.explorer.engines.tables.parts import NodeValue
 from everyway.explorer.engines.tables.protocol import ProtocolTables
@@ -16,7 +16,6 @@ from everyway.explorer.renaming import rename_nodes
 from everyway.language.message import Envelope
 from everyway.support.components import reachable_from
 
-T = TypeVar("T", bound=Hashable)
 Edge = tuple[int, int, int]
 """A step of a node: its part, and its value numbers before and after."""
 Receipt = tuple[Envelope, int]
@@ -43,7 +42,7 @@ class Renamings:
         self._renamed = cache(self._rename)
         self._renamed_value = cache(self._rename_value)
 
-    def of(self, items: Iterable[T]) -> set[T]:
+    def of[T: Hashable](self, items: Iterable[T]) -> set[T]:
         """Return all renamings of some plain values, such as messages."""
         return self._close(items, self._renamed)
 
@@ -68,7 +67,7 @@ class Renamings:
 
         return self._close(receipts, rename)
 
-    def _close(self, items: Iterable[T], rename: Callable[[T, int], T]) -> set[T]:
+    def _close[T: Hashable](self, items: Iterable[T], rename: Callable[[T, int], T]) -> set[T]:
         def images(item: T) -> list[T]:
             self._tables.time_limit.check()
             return [rename(item, generator) for generator in range(len(self._generators))]

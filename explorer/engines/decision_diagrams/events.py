@@ -106,7 +106,9 @@ class Events:
     def chain(self, effects: Effects, *extra: Entry) -> Relation:
         """Return the relation of some effects."""
         try:
-            return self.manager.chain([*map(self._entry, effects.keys(), effects.values()), *extra])
+            return self.manager.chain(
+                [*map(self._entry, effects.keys(), effects.values(), strict=True), *extra]
+            )
         except KeyError:
             raise PartsChangedError from None
 

@@ -275,7 +275,9 @@ class StepEvaluator(_Evaluator):
         chains, is_read = set(), self._seen[1].__contains__
         for event in events:
             effects = {**event.guards, **{part: one for part, one in event.effects.items() if is_read(part)}}
-            chains.add((*map(self._entry, effects.keys(), effects.values()), self._label(event.action)))
+            chains.add(
+                (*map(self._entry, effects.keys(), effects.values(), strict=True), self._label(event.action))
+            )
         return self._manager.merge(map(self._manager.chain, sorted(chains)))
 
     def _class_of(self, level: int, value: int) -> Hashable:

@@ -97,7 +97,7 @@ class RankWorker:
                 self.ranks.run(lambda: self._execute([None] * self.ranks.count))
             except RankExitedError:
                 return
-            except (Exception, SearchAborted):
+            except Exception, SearchAborted:
                 continue  # rank 0 has the same error, and decides how to continue
 
     def _execute(self, orders: Sequence[Any]) -> Any:
@@ -132,7 +132,9 @@ class RankWorker:
         """Expand this rank's slice of a range of states; see ``TableSearch._expand``."""
         ends = [first + (last - first) * rank // self.ranks.count for rank in range(self.ranks.count + 1)]
         with self._synchronised(sync):
-            rows, found_by = self.shard.fetch(list(map(slice, ends, ends[1:])), "rows", "found_by")
+            rows, found_by = self.shard.fetch(
+                list(map(slice, ends, ends[1:], strict=False)), "rows", "found_by"
+            )
             numbers = np.arange(ends[self.ranks.number], ends[self.ranks.number + 1])
             tally, successors = self.worker.expand(numbers, rows, found_by, sync.decided)
             return tally if self.shard.spread(successors, room) else None

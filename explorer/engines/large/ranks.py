@@ -12,7 +12,7 @@ import pickle
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -21,7 +21,6 @@ from everyway.explorer.engines.tables.layout import RowOverflowError
 from everyway.support.errors import EverywayError, UsageError
 from everyway.support.shell import install_command
 
-T = TypeVar("T")
 SPIN_SECONDS, POLL_SECONDS = 0.02, 0.001
 """A waiting rank spins for the first duration, then polls at the second interval. MPI's own wait would occupy a core
 indefinitely, even one that another rank needs."""
@@ -44,7 +43,7 @@ class Ranks:
     def __init__(self) -> None:
         try:
             from mpi4py import MPI  # type: ignore[import-not-found,unused-ignore]
-        except (ImportError, RuntimeError):
+        except ImportError, RuntimeError:
             raise UsageError(
                 f"MPI is not installed for Python: {install_command('mpi4py', 'mpich')}."
             ) from None
@@ -64,7 +63,7 @@ class Ranks:
         """Whether this is rank 0, which leads the search and reports."""
         return self.number == 0
 
-    def exchange(self, parcels: Sequence[T]) -> list[T]:
+    def exchange[T](self, parcels: Sequence[T]) -> list[T]:
         """Send one parcel to each rank; return the parcel from each rank."""
         while True:
             received, are_calls = self._swap(parcels, is_call=False)
@@ -72,7 +71,7 @@ class Ranks:
                 return received
             self._serve_calls(received)
 
-    def all(self, value: T) -> list[T]:
+    def all[T](self, value: T) -> list[T]:
         """Send a value to all ranks; return the value from each rank."""
         return self.exchange([value] * self.count)
 
@@ -84,7 +83,7 @@ class Ranks:
         """Make all ranks, including this one, serve a request."""
         self._serve_calls(self._swap([request] * self.count, is_call=True)[0])
 
-    def run(self, work: Callable[[], T]) -> list[T]:
+    def run[T](self, work: Callable[[], T]) -> list[T]:
         """Run a function on every rank; on rank 0, return all results. An exception on one rank is raised on all."""
         try:
             try:
@@ -95,7 +94,7 @@ class Ranks:
                 raise
         except _Failed as failed:
             raise failed.args[0] from failed.args[0].__cause__
-        except (KeyboardInterrupt, SystemExit):  # perhaps in the middle of an exchange
+        except KeyboardInterrupt, SystemExit:  # perhaps in the middle of an exchange
             self._world.Abort(130)
             raise
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import attrs
 
@@ -33,8 +33,6 @@ _PART_NAMES = {
     "cut_links": "the cut links",
     "action": "more of the action than its node",
 }
-
-T = TypeVar("T")
 
 
 class _Case(NamedTuple):
@@ -174,7 +172,9 @@ class Judge:
         return Parts(first.roster, states, up, first.mailboxes, None, first.left, observers, 0)
 
 
-def _ask(recorder: Recorder, question: Callable[..., T], worlds: Sequence[Parts], action: Action | None) -> T:
+def _ask[T](
+    recorder: Recorder, question: Callable[..., T], worlds: Sequence[Parts], action: Action | None
+) -> T:
     """Call a function of a state, or of a state, an action and the next state, and record what it reads."""
     if action is None:
         return recorder.ask(question, worlds)

@@ -7,14 +7,11 @@ arguments that agree with a call on its reads give the same result.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Sequence
-from typing import Generic, TypeVar
 
 from everyway.language.reads import Read
 
-R = TypeVar("R")
 
-
-class ReadTree(Generic[R]):
+class ReadTree[R]:
     """A node of the tree: a leaf with a result, or a read with a subtree for each value. It starts as neither."""
 
     __slots__ = ("_children", "_read", "_result")

@@ -9,7 +9,7 @@ from __future__ import annotations
 import itertools
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from everyway.explorer.engines.tables.symmetry.permutations import NotSymmetricError
 from everyway.explorer.renaming import RenamingCache
@@ -25,8 +25,6 @@ from .tables import SPONTANEOUS, Link, Local, Move, NetworkMove, Tables
 
 MAX_PERMUTATIONS = 120
 """Each state and each handler call is renamed in every way. A larger group is divided, which only merges less."""
-
-K = TypeVar("K", bound=Hashable)
 
 
 def divided(groups: Sequence[Sequence[NodeId]]) -> list[list[NodeId]]:
@@ -170,7 +168,7 @@ class Symmetry:
                                 f"{culprit} acts differently when {enumerated(list(names))} swap names"
                             )
 
-    def _unchecked(self, table: Mapping[K, object]) -> Iterator[K]:
+    def _unchecked[K: Hashable](self, table: Mapping[K, object]) -> Iterator[K]:
         """Yield the new keys of a table, including the images that checking them adds."""
         while keys := list(itertools.islice(table, self._checked.get(id(table), 0), None)):
             self._checked[id(table)] = len(table)

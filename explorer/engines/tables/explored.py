@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -36,7 +36,6 @@ from .symmetry.symmetry import NotSymmetricError, Symmetry
 from .transitions import TransitionTables
 from .worker import EdgeBuffer, Edges, Worker
 
-T = TypeVar("T")
 MAX_READ_BLOCK = 1 << 13
 """Number of stored states that are expanded again at once."""
 MAX_CACHED_VISITS = 200
@@ -84,7 +83,7 @@ class ExploredStates(BoundedSearch):
             system.numbered_cycles is not None or system.fires_overdue_timers
         )
 
-    def _retry_with_wider_rows(self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
+    def _retry_with_wider_rows[T](self, work: Callable[[], T], numbers: Iterable[int] = ()) -> T:
         """Return the result of ``work``, repeating it in a wider layout whenever a value does not fit.
 
         If the model raises an error in one of the states ``numbers``, the schedule that leads there is added to it.
@@ -186,8 +185,8 @@ class ExploredStates(BoundedSearch):
         """
         if not self.tables.late:
             return np.zeros(0, np.int64)
-        numbers = on_cycles(self.store)
-        numbers = numbers[among[numbers]]
+        cyclic = on_cycles(self.store)
+        numbers: Numbers = cyclic[among[cyclic]]
         probe = Expander(self.tables)
         if self.stopped_by != StopReason.LARGE_ROUND:
             self._retry_with_wider_rows(

@@ -13,18 +13,18 @@ from collections.abc import Callable, Sequence
 from importlib.machinery import EXTENSION_SUFFIXES
 from itertools import compress
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
 from everyway.support.errors import InstallationError
 
-Array: TypeAlias = np.ndarray[Any, Any]
-Rows: TypeAlias = Array
+type Array = np.ndarray[Any, Any]
+type Rows = Array
 """States, one row of ``int64`` words each; see ``RowLayout``."""
-Numbers: TypeAlias = Array
+type Numbers = Array
 """Numbers or positions of states, steps, moves or values."""
-Mask: TypeAlias = Array
+type Mask = Array
 """One boolean for each state or step."""
 
 

@@ -193,7 +193,8 @@ class PropertyCache:
 
     def known(self, rows: Rows) -> Numbers:
         """Return the cached result for each key; -1 where there is none."""
-        return self._answers.items.take(self._known.find(rows) + 1)
+        answers: Numbers = self._answers.items.take(self._known.find(rows) + 1)
+        return answers
 
     def learn(self, rows: Rows, answers: Numbers) -> None:
         """Cache some results."""

@@ -75,7 +75,7 @@ class Scout:
         return queue[:done]
 
     def _is_stored(self, state: Values) -> bool:
-        if any(map(int.__ge__, state, self._sizes)):
+        if any(map(int.__ge__, state, self._sizes, strict=False)):
             return False
         row = [0] * self._model.layout.words
         for (word, shift), number in zip(self._places, state, strict=True):

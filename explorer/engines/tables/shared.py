@@ -308,7 +308,7 @@ class SharedTables:
         absent = (
             (False,) * (len(values) - len(numbers[0])) if len(numbers) else ()
         )  # parts newer than the rows
-        return [State(layout, (*map(getitem, values, some), *absent)) for some in numbers]
+        return [State(layout, (*map(getitem, values, some, strict=False), *absent)) for some in numbers]
 
     def decode(self, state: State) -> State:
         """Return the model's state for a result of ``worlds_of``."""

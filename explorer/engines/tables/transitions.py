@@ -400,7 +400,7 @@ class TransitionTables:
             return
         sizes = [len(part.values) for part in self.parts]
         capacities = (self.layout.mask + 1).tolist()
-        if len(sizes) > len(capacities) or any(map(operator.gt, sizes, capacities)):
+        if len(sizes) > len(capacities) or any(map(operator.gt, sizes, capacities, strict=False)):
             raise RowOverflowError
         self._write_arrays()
         self._is_settled, self._synced_lookups, self._synced_values = True, len(self._evaluators), sizes

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
 from functools import cache
-from typing import TypeVar
 
 import numpy as np
 
@@ -19,10 +18,8 @@ from everyway.support.numbering import Numbering
 from .location import Edge, Location, LocationGraph
 from .step_graph import TimerBits
 
-T = TypeVar("T", bound=Hashable)
 
-
-def numbers_of(numbering: Numbering[T], values: Iterable[T]) -> Numbers:
+def numbers_of[T: Hashable](numbering: Numbering[T], values: Iterable[T]) -> Numbers:
     """Return the number of each of some values; a new one gets the next."""
     return np.fromiter(map(numbering.number, values), np.int64)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -28,7 +28,6 @@ from everyway.language.transition_system import with_bound
 
 from .region import OutOfWorkError, Region
 
-T = TypeVar("T")
 BLOCK_SIZE = 1 << 10
 """Number of states that are expanded at once. The limit on work applies between blocks."""
 BYTES_PER_STATE = 600
@@ -80,7 +79,7 @@ class TableRegion(Region):
         self.spend(prices.REGION_BLOCK + prices.REGION_ROW * len(rows) + self._work_per_call * calls)
         return np.ones(len(rows), np.bool_) if self._test_boundary is None else self._test_boundary(rows)
 
-    def _retry_with_wider_rows(self, work: Callable[[], T]) -> T:
+    def _retry_with_wider_rows[T](self, work: Callable[[], T]) -> T:
         while True:
             try:
                 if not self._tables.is_arranged:
@@ -92,7 +91,7 @@ class TableRegion(Region):
             except MemoryError:
                 self._stop_for_memory()
 
-    def _by_block(self, expand: Callable[[Numbers], T], numbers: Numbers) -> list[T]:
+    def _by_block[T](self, expand: Callable[[Numbers], T], numbers: Numbers) -> list[T]:
         results = []
         for some in slices(len(numbers), BLOCK_SIZE):
             self._work_per_call = prices.REGION_CALL + extra_work_per_call(*self.states(numbers[some][-1:]))

@@ -11,7 +11,6 @@ import random
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TypeVar
 
 from attrs import astuple, evolve, frozen
 
@@ -35,8 +34,6 @@ STEPS_PER_EXPANSION = 8
 """A world with many steps, as when messages pile up, counts as one expansion for each this many."""
 SHORT_LOOKAHEAD_EXPANSIONS = 300
 """The limit of ``BottomComponents.shortened``."""
-
-T = TypeVar("T")
 
 
 @frozen(eq=False)
@@ -141,7 +138,7 @@ class BottomComponents:
         finally:
             self._short_expansions_left = outer
 
-    def attempt(self, look_ahead: Callable[[], T], default: T) -> T:
+    def attempt[T](self, look_ahead: Callable[[], T], default: T) -> T:
         """Return the result of a look-ahead, or the default if it is ``shortened`` and has reached that limit.
 
         A caller that has also set a limit with ``limited_to`` gets the ``LookaheadLimitError`` instead.

@@ -19,8 +19,8 @@ from everyway.proofs.protocols.trusted.interpreter.source import definition_of
 from everyway.proofs.protocols.trusted.paths import Span, Visits, span_of
 
 Syntax = ast.expr | ast.stmt
-_LOCATED_INSTRUCTIONS = ("LOAD_", "RETURN_CONST")
-"""Every expression has one of these. The compiler may give other ones, such as jumps, the position of a neighbour."""
+_LOCATED_PREFIX = "LOAD_"
+"""Every expression has a load. The compiler may give other instructions, such as jumps, the position of a neighbour."""
 
 
 class DeadCode:
@@ -51,7 +51,7 @@ class DeadCode:
 
     def _is_dead(self, code: CodeType, instruction: dis.Instruction) -> bool:
         place = instruction.positions
-        if place is None or not instruction.opname.startswith(_LOCATED_INSTRUCTIONS):
+        if place is None or not instruction.opname.startswith(_LOCATED_PREFIX):
             return False
         start = (place.lineno or 0, place.col_offset or 0)
         end = (place.end_lineno or 0, place.end_col_offset or 0)

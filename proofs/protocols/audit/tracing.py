@@ -76,9 +76,6 @@ def tracing(files: Collection[str], dead_code: DeadCode) -> Iterator[Executed]:
         return on_event
 
     previous = sys.gettrace()
-    sys._getframe().f_trace_opcodes = (
-        True  # Python 3.12 reports no instructions unless some frame has asked before
-    )
     sys.settrace(on_call)
     try:
         yield executed

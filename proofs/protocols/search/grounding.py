@@ -97,9 +97,14 @@ class Grounding:
             case "app":
                 return self._select(term, parts, (), when)
             case "sum" if is_constant:
-                return sum(map(operator.mul, term.name, (1, *parts)))
+                return sum(map(operator.mul, term.name, (1, *parts), strict=True))
             case "sum":
-                products = map("(bvmul {} {})".format, map(self.bits, term.name), map(self.bits, (1, *parts)))
+                products = map(
+                    "(bvmul {} {})".format,
+                    map(self.bits, term.name),
+                    map(self.bits, (1, *parts)),
+                    strict=True,
+                )
                 return f"(bvadd {' '.join(products)})"
             case "ite" if isinstance(parts[0], str):
                 return f"(ite {' '.join(map(self.bits, parts))})"

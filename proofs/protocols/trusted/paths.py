@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import wraps
 from types import CodeType
-from typing import Any, Concatenate, NamedTuple, NoReturn, ParamSpec, Protocol, TypeVar
+from typing import Any, Concatenate, NamedTuple, NoReturn, Protocol
 
 from attrs import Factory, define, frozen
 
@@ -29,8 +29,6 @@ from .smt import Query, Solver
 from .terms import FALSE, TRUE, Term
 from .values import Generator, Unknown, renamed
 
-T = TypeVar("T")
-P = ParamSpec("P")
 Line = tuple[str, int]
 """The path of a source file, and a line number."""
 Point = Line | tuple[str, int, int]
@@ -69,7 +67,7 @@ def refusal_at(source: Any, what: str) -> Refusal:
     """Return a ``Refusal`` of a class or of a function's code."""
     try:
         line = inspect.getfile(source), inspect.getsourcelines(source)[1]
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return Refusal(what, "")
     return Refusal(f"{what} ({format_line(line)})", "")
 
@@ -256,7 +254,7 @@ class Paths:
                 self.spend(_WORK_PER_RUN)
                 try:
                     value = run(*arguments)
-                except (Infeasible, Raised):
+                except Infeasible, Raised:
                     pass
                 else:
                     results.append(Generator(tuple(self.path.fresh), self.path.guard, value))
@@ -265,7 +263,7 @@ class Paths:
             self.path, self.line, self.variable_count = enclosing, line, last_variable
         return results
 
-    def remember(self, compute: Callable[[], T]) -> T:
+    def remember[T](self, compute: Callable[[], T]) -> T:
         """Compute a result, or take it from the script if an earlier run has come this way.
 
         The computation must neither branch nor raise, and its result must hold no local function.
@@ -364,10 +362,9 @@ class _HasPaths(Protocol):
     paths: Paths
 
 
-S = TypeVar("S", bound=_HasPaths)
-
-
-def remembered(method: Callable[Concatenate[S, P], T]) -> Callable[Concatenate[S, P], T]:
+def remembered[S: _HasPaths, **P, T](
+    method: Callable[Concatenate[S, P], T],
+) -> Callable[Concatenate[S, P], T]:
     """Let later runs reuse the result of a method, under the conditions of ``Paths.remember``."""
 
     @wraps(method)

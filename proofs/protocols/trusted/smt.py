@@ -115,7 +115,7 @@ class Query:
                 return _call(symbol, parts)
             case "sum":
                 factors = [self._text(terms.constant(factor)) for factor in term.name]
-                return _call("+", map("(* {} {})".format, factors, ["1", *parts]))
+                return _call("+", map("(* {} {})".format, factors, ["1", *parts], strict=True))
             case "div":
                 return _call("div", [*parts, str(term.name)])
         return _call(_HEADS[term.op], parts)  # a "maybe" has no head, so it can never reach z3

@@ -311,7 +311,7 @@ def equal(left: Term, right: Term) -> Term:
 
 def all_equal(left: Iterable[Term], right: Iterable[Term]) -> Term:
     """Return the condition that two sequences of terms agree, as far as the shorter one goes."""
-    return conj(*map(equal, left, right))
+    return conj(*map(equal, left, right, strict=False))
 
 
 def within(term: Term, limit: Term) -> Term:

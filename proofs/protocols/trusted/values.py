@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, Mapping
 from enum import Enum
 from types import FunctionType, ModuleType
-from typing import Any, Literal, TypeAlias, TypeVar
+from typing import Any, Literal
 
 from attrs import evolve, field, frozen
 
@@ -21,7 +21,6 @@ from everyway.language import Map
 from . import terms
 from .terms import BOOL, FALSE, INT, TRUE, Term
 
-T = TypeVar("T")
 SETS, MAPS, SEQUENCES = (set, frozenset, KeysView), (dict, Map, Counter), (tuple, list, range)
 
 
@@ -35,11 +34,11 @@ class Opaque:
     """The base of the interpreter's own objects that are passed around as values, such as local functions."""
 
 
-Atom: TypeAlias = bool | int | float | str | Enum | type | None
+type Atom = bool | int | float | str | Enum | type | None
 """A value that is concrete, immutable and without parts."""
-Function: TypeAlias = Callable[..., Any]
+type Function = Callable[..., Any]
 """A Python function, which is interpreted, or a ``functools.partial`` of one that the prover implements."""
-Value: TypeAlias = "Atom | Symbolic | tuple[Value, ...] | Function | Opaque | ModuleType | Property | slice"
+type Value = "Atom | Symbolic | tuple[Value, ...] | Function | Opaque | ModuleType | Property | slice"
 
 
 @frozen(eq=False)
@@ -245,7 +244,7 @@ class Shape:
                 return "?"
             case "text":
                 numbers = [part if part.lstrip("-").isdigit() else f"{{{part}}}" for part in parts]
-                return repr("".join(map(str.__add__, self.detail, [*numbers, ""])))
+                return repr("".join(map(str.__add__, self.detail, [*numbers, ""], strict=False)))
         name = self.detail.__name__ if self.kind == "record" else ""
         return f"{name}({', '.join(parts)})"
 
@@ -327,7 +326,7 @@ def common_type(*options: Value) -> type | None:
     return Hashable if all(map(is_hashable, options)) else None
 
 
-def expect(cls: type[T], value: object) -> T:
+def expect[T](cls: type[T], value: object) -> T:
     """Return a value that must be of a class. If it is not, the interpreter's ``TypeError`` becomes a refusal."""
     if not isinstance(value, cls):
         raise TypeError(f"expected a {cls.__name__}")

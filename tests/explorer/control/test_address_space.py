@@ -280,7 +280,7 @@ def test_a_lack_of_memory_outside_a_search_is_no_internal_error(monkeypatch):
     assert (error["exit_code"], error["code"], error["message"]) == (2, "out-of-memory", "memory ran out.")
 
 
-@pytest.mark.parametrize("infinity", [-1, 2**64 - 1])  # the latter since Python 3.15
+@pytest.mark.parametrize("infinity", [-1, 2**64 - 1])
 def test_an_unlimited_stack_gives_threads_the_usual_size(monkeypatch, infinity):
     monkeypatch.setattr(resource, "RLIM_INFINITY", infinity)
     monkeypatch.setattr(resource, "getrlimit", lambda kind: (infinity, infinity))

@@ -57,7 +57,7 @@ def _informative(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
     return tuple(map(_portable, filter(_is_informative, verdicts)))
 
 
-def _obstacles(check: Check, decision: Decision[Explored]) -> dict[str, str]:
+def _obstacles[Search: Explored](check: Check, decision: Decision[Search]) -> dict[str, str]:
     if check.time_mode is not TimeMode.DURATIONS:
         return {}
     if not decision.search.is_complete:
@@ -183,7 +183,9 @@ class CheckResult:
         return evolve(self, verdicts=verdicts, is_complete=False)
 
     @classmethod
-    def of(cls, check: Check, decision: Decision[Explored], actions: Iterable[Any] = ()) -> CheckResult:
+    def of[Search: Explored](
+        cls, check: Check, decision: Decision[Search], actions: Iterable[Any] = ()
+    ) -> CheckResult:
         """Return what every engine knows about a check. ``actions`` are the distinct ones that it has taken.
 
         No promise counts as held unless the audit has finished without a difference.

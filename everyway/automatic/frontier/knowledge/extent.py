@@ -278,7 +278,7 @@ class Extent:
         """Return whether the model accepts the parameters of a configuration."""
         try:
             self._model_at(config)
-        except (EverywayError, ValueError, AssertionError):
+        except EverywayError, ValueError, AssertionError:
             return False
         return True
 

@@ -47,7 +47,7 @@ class TaskBuilder:
             return None
         try:
             model = with_parameters(self._evidence.model, parameters)
-        except (EverywayError, ValueError, AssertionError):  # from a bound or a validator
+        except EverywayError, ValueError, AssertionError:  # from a bound or a validator
             return None
         max_states = request.width * MAX_DEPTH if request.is_sample else None
         known_moves = self._state.budget.known_moves(self._space.parameters_of(config))

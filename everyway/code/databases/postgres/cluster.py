@@ -179,7 +179,7 @@ def _resolves_to(host: str, address: str) -> bool:
     """Return whether a host name resolves to an address, so that ``hostaddr``, which asyncpg rejects, is not needed."""
     try:
         return not address or any(found[4][0] == address for found in socket.getaddrinfo(host, None))
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return False
 
 

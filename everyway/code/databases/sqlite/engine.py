@@ -8,7 +8,7 @@ import sqlite3
 from collections.abc import AsyncIterator, Callable, Hashable, Iterator, Sequence
 from contextlib import asynccontextmanager, closing, contextmanager, suppress
 from functools import cached_property, lru_cache, partial
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from everyway.code.databases.adapter import call_method, construct, require_one_transaction, resolve, wrapping
 from everyway.code.databases.engine import Content, DatabaseState, Engine, Observations
@@ -21,8 +21,6 @@ from everyway.language.purity.model_code import ModelCode
 
 from .content import COUNTERS_TABLE, Image, dump, plain_rows
 from .sandbox import COUNTER_FUNCTIONS, SQLiteSandbox
-
-T = TypeVar("T")
 
 MEMORY = ":memory:"
 UNLIKELY_ROWID = 1 << 40
@@ -168,7 +166,7 @@ class SQLiteSession:
 
         await self._in_thread(disturb)
 
-    async def _in_thread(self, work: Callable[[], T]) -> T:
+    async def _in_thread[T](self, work: Callable[[], T]) -> T:
         return cast(T, await resolve(self._run(work)))
 
     async def _connect(self) -> None:

@@ -75,7 +75,7 @@ def _split_body(body: bytes) -> set[str]:
     text = body[:MAX_BODY_BYTES].decode(errors="replace")
     try:
         return set(_list_values("", json.loads(text)))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {f"'{word}'" for word in _WORD.findall(text)}
 
 

@@ -121,7 +121,7 @@ class _Run(Reader, Picker):
         try:
             try:
                 return self._outcomes(system, act, instrumentation)
-            except (NeedsWholeValues, Exception):
+            except NeedsWholeValues, Exception:
                 self._is_lazy = False
             try:
                 return self._outcomes(system, act, nullcontext())

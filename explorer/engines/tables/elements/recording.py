@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import repeat
-from typing import Any, TypeVar
+from typing import Any
 
 from everyway.language.reads import Read
 from everyway.language.recording import CellsRead, watched_state
@@ -16,7 +16,6 @@ from .rewriting import Instrumentation
 from .variables import SplitVariables, view_of
 from .views import NeedsWholeValues, Reader
 
-T = TypeVar("T")
 _ACTION = Read(0, "action")
 
 
@@ -62,7 +61,7 @@ class PropertyEvaluator:
         self._variables, self._instrumentation = variables, instrumentation
         self._parts_read = [CellsRead(self.reads, number) for number in range(2)]
 
-    def ask(self, question: Callable[..., T], states: Sequence[State], action: Any = None) -> T:
+    def ask[T](self, question: Callable[..., T], states: Sequence[State], action: Any = None) -> T:
         """Call a function with some states in the extended layout, and the action between them if there is one."""
         if action is None and len(states) == 1 and not self._variables.elements:  # the common case
             return question(self._recording(states[0], self._parts_read[0]))
@@ -72,7 +71,7 @@ class PropertyEvaluator:
         if self._variables.elements:
             with suppress(NeedsWholeValues, ModelError), self._instrumentation():
                 return question(*map(self._recording, states, self._parts_read, repeat(True)), *actions)
-        return question(*map(self._recording, states, self._parts_read), *actions)
+        return question(*map(self._recording, states, self._parts_read, strict=False), *actions)
 
     def _recording(self, state: State, parts_read: CellsRead, is_lazy: bool = False) -> State:
         reader = _StateReader(self._variables, state._cells, is_lazy, parts_read)

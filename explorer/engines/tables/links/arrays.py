@@ -13,7 +13,7 @@ from bisect import bisect_right
 from collections.abc import Iterable
 from enum import IntEnum
 from itertools import chain
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 
@@ -115,8 +115,7 @@ class LinkArrays:
 
     def runs_of(self, value: int) -> list[Run]:
         """Return the runs of a value."""
-        runs: list[Run] = self._runs[self._begins.item(value) : self._begins.item(value + 1)].tolist()
-        return runs
+        return cast("list[Run]", self._runs[self._begins.item(value) : self._begins.item(value + 1)].tolist())
 
     def applies(self, operator: Operator, value: int) -> bool:
         """Return whether the kernel applies an operator to a value: whether that is long, or ``PUT`` makes it long."""

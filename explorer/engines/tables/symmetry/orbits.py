@@ -7,16 +7,15 @@ renamings per member and group, however many permutations there are.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from everyway.language.faults import FAULT_KINDS
 from everyway.language.reads import Parts, Read, messages_of
 
-T = TypeVar("T")
 Names = Mapping[str, str]
 
 
-class Orbit(NamedTuple, Generic[T]):
+class Orbit[T](NamedTuple):
     """The members of an orbit, the given one first, and how they are connected."""
 
     members: dict[Hashable, T]
@@ -33,7 +32,7 @@ def generators_of(groups: Sequence[Sequence[str]]) -> list[dict[str, str]]:
     ]
 
 
-def find_orbit(
+def find_orbit[T](
     first: T,
     generators: Sequence[Names],
     rename: Callable[[T, Names], Sequence[T]],
@@ -63,7 +62,7 @@ def find_orbit(
     return orbit
 
 
-def find_orbit_by_swaps(
+def find_orbit_by_swaps[T](
     first: T, swaps: Sequence[Names], rename: Callable[[T, Names], T], key_of: Callable[[T], Hashable]
 ) -> Orbit[T]:
     """Like ``find_orbit``, without a limit. A swap is its own inverse, so each edge is listed in one direction only."""

@@ -78,7 +78,9 @@ class OrbitEvaluator:
             action = None if action is None else symmetry.action_renamed(action, names, in_order=in_order)
             return [symmetry.parts_renamed(world, names) for world in worlds], action, True
 
-        answers = cached.evaluate(list(map(renamed, turn[missing].tolist(), place[missing].tolist())))
+        answers = cached.evaluate(
+            list(map(renamed, turn[missing].tolist(), place[missing].tolist(), strict=True))
+        )
         if answers is None:
             return
         cached.learn(keys[missing], answers)

@@ -9,7 +9,7 @@ import itertools
 from collections.abc import Callable, Hashable, ItemsView, Iterable, KeysView, Sequence
 from enum import EnumType
 from operator import itemgetter
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import evolve
 
@@ -38,7 +38,7 @@ from .comparisons import Comparisons
 from .hashing import check_members_hashable
 from .node_names import Family, NodeNames
 
-Items: TypeAlias = "Value | list[Any]"
+type Items = "Value | list[Any]"
 """Something to iterate over. For convenience, the interpreter may pass a Python list of values."""
 Split = tuple[Shape, tuple[Term, ...]]
 """A value's shape, and the terms in its holes."""

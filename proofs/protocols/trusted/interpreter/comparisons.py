@@ -89,7 +89,7 @@ class Comparisons:
         if isinstance(a, Record):
             return self._equal_records(a, expect(Record, b))
         if type(a) is tuple and type(b) is tuple:
-            return conj(*map(self.equal, a, b)) if len(a) == len(b) else FALSE
+            return conj(*map(self.equal, a, b, strict=True)) if len(a) == len(b) else FALSE
         if kinds[0] in _COLLECTIONS:
             return self._equal_collections(_as_bag(a), _as_bag(b), is_sequence=kinds[0] in SEQUENCES)
         return self.paths.maybe("a comparison of such values")

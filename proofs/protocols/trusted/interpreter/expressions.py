@@ -107,7 +107,7 @@ class Expressions:
                 return result
             case ast.Lambda():
                 return self.define(node, frame)
-            case ast.DictComp(key, item):
+            case ast.DictComp(key, ast.expr() as item):
                 pair = ast.copy_location(ast.Tuple([key, item], ast.Load()), node)
                 return self._bags.mapping(self._comprehension(node, pair, frame))
             case ast.ListComp(item) | ast.SetComp(item) | ast.GeneratorExp(item):

@@ -143,7 +143,7 @@ class Messages:
         if self.stays(key):
             return {once.name: is_left | is_added}
         if removed is not None:
-            is_left &= ~terms.conj(*map(terms.equal, holes, removed), ~twice(*holes))
+            is_left &= ~terms.conj(*map(terms.equal, holes, removed, strict=False), ~twice(*holes))
         copies = unordered(source.where(terms.all_equal(holes, source.value)) for source in added)
         is_added_twice = terms.upper(self._comparisons.has_repeats(copies, lambda _: None))
         return {

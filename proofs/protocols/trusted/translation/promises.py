@@ -76,7 +76,7 @@ class Promises:
         try:
             (result,) = self._declarations.results("observers", partial(self._interpreter.call, dict))
             return dict(result.value.fixed)
-        except (Refusal, TypeError, ValueError):
+        except Refusal, TypeError, ValueError:
             if len(self.paths.failures) > known_failures:
                 self.paths.refuse("observers(), which may raise for some parameters")
             return {}

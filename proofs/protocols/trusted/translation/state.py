@@ -221,7 +221,7 @@ class State:
         member = cell.symbol("member", key)
         place = member.parameters[len(me) :]
         variables, guard, solved = terms.solve(
-            source.variables, conj(source.guard, *map(equal, place, source.value))
+            source.variables, conj(source.guard, *map(equal, place, source.value, strict=False))
         )
         holes = [terms.substitute(hole, solved) for hole in source.value[len(place) :]]
         if guard.doubt:
