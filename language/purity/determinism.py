@@ -365,7 +365,7 @@ def instrumented_code(function: FunctionType) -> CodeType | None:
     code = function.__code__
     # A failed assertion must keep the message that pytest gives it.
     found = recompile(code, _instrument_test if "@pytest_ar" in code.co_names else _instrument)
-    if found is None or found.co_varnames != code.co_varnames:
+    if found is None or not set(code.co_varnames) <= set(found.co_varnames):
         return None
     function.__globals__[HOOKS] = sys.modules[__name__]
     return found

@@ -88,6 +88,8 @@ SUBTLE = [
     "for x in log:\n pass\nreturn x",
     "def inner():\n if a > 0:\n  b = 1\n return b\nreturn inner()",
     "k = 0\nfor x in log:\n k = k + 1 if x else None\nreturn 0",
+    "return sum(*(x, a) for x in log)",
+    "return len({**{x: a} for x in (1, 2, 1)})",
 ]
 
 
