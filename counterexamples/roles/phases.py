@@ -6,12 +6,13 @@ import inspect
 import re
 from collections.abc import Collection, Iterable, Sequence
 from enum import Enum
-from typing import Any, Literal, get_args, get_origin, get_type_hints
+from typing import Any, Literal, get_args, get_origin
 
 import attrs
 
 from everyway.counterexamples.values.expressions import format_value
 from everyway.inspection.references import names_in
+from everyway.inspection.type_hints import type_hints
 from everyway.language.node import Node, is_managed_field, survives
 
 MAX_PHASES = 24
@@ -90,8 +91,8 @@ def name_value(field: str, value: Any) -> str:
 def declared_values(kind: type[Node], field: str, nodes: Iterable[Node]) -> list[Any]:
     """Return the values that a field's enum or ``Literal`` allows; none for any other type."""
     try:
-        hint = get_type_hints(kind).get(field)
-    except (NameError, TypeError):  # an annotation is only for type checkers
+        hint = type_hints(kind).get(field)
+    except NameError, TypeError:  # an annotation is only for type checkers
         hint = None
     values: list[Any] = []
     for option in dict.fromkeys([hint, *get_args(hint), *(type(getattr(node, field)) for node in nodes)]):

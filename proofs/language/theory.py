@@ -24,8 +24,9 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, ClassVar, TypeVar, get_type_hints
+from typing import Any, ClassVar
 
+from everyway.inspection.type_hints import type_hints
 from everyway.support.errors import ModelError
 from everyway.support.naming import spaced
 
@@ -49,37 +50,35 @@ from .syntax import (
     Sort,
 )
 
-Method = TypeVar("Method", bound=Callable[..., Any])
-
 _ROLES = "everyway_roles"
 
 
-def _as(role: str, method: Method) -> Method:
+def _as[Method: Callable[..., Any]](role: str, method: Method) -> Method:
     setattr(method, _ROLES, {*getattr(method, _ROLES, ()), role})
     return method
 
 
-def axiom(method: Method) -> Method:
+def axiom[Method: Callable[..., Any]](method: Method) -> Method:
     """Declare an assumption about fixed relations, such as that any two quorums share a node."""
     return _as("axiom", method)
 
 
-def initially(method: Method) -> Method:
+def initially[Method: Callable[..., Any]](method: Method) -> Method:
     """Declare an initial condition. If there are several, all of them hold."""
     return _as("initially", method)
 
 
-def action(method: Method) -> Method:
+def action[Method: Callable[..., Any]](method: Method) -> Method:
     """Declare an action: a method that returns a step built with ``when``."""
     return _as("action", method)
 
 
-def lemma(method: Method) -> Method:
+def lemma[Method: Callable[..., Any]](method: Method) -> Method:
     """Declare a part of the inductive invariant."""
     return _as("lemma", method)
 
 
-def goal(method: Method) -> Method:
+def goal[Method: Callable[..., Any]](method: Method) -> Method:
     """Declare a goal, which must follow from the lemmas. Combine with ``@lemma`` to make it a lemma as well."""
     return _as("goal", method)
 
@@ -200,7 +199,7 @@ def _members(cls: type[Theory]) -> list[tuple[str, Any]]:
 def _parameters(cls: type[Theory], method: Callable[..., Any]) -> tuple[Sort, ...]:
     where = f"{cls.__name__}.{method.__name__}"
     try:
-        hints = get_type_hints(method)
+        hints = type_hints(method)
     except NameError as error:
         raise ModelError(f"{where}: {error}. Declare sorts at module level.") from error
     variables = []

@@ -8,11 +8,12 @@ from enum import Enum
 from functools import cached_property, partial
 from numbers import Number
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, NoneType, UnionType
-from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
+from typing import Any, Literal, Union, get_args, get_origin
 
 import attrs
 
 from everyway.inspection.attributes import per_class
+from everyway.inspection.type_hints import type_hints
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action
 from everyway.language.message import Envelope, Message
@@ -72,7 +73,7 @@ def annotation_of(owner: type, name: str) -> Any:
 @per_class
 def _annotations(owner: type) -> Mapping[str, Any]:
     try:
-        return get_type_hints(owner)
+        return type_hints(owner)
     except Exception:  # an annotation in a string is evaluated, and may name a local class
         return {}
 
