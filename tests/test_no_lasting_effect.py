@@ -13,8 +13,8 @@ from testkit.entry_points import CALLS
 import everyway
 from everyway import testing
 
-KNOWN = {"check, of code": ["audit hooks", "open files"]}
-"""What the manual admits: the sandbox's idle audit hook, and the event loop of the database nodes."""
+KNOWN = {"check, with checkpoints": ["audit hooks"], "check, of code": ["audit hooks", "open files"]}
+"""What the manual admits: the audit hooks of filelock and the sandbox, and the event loop of the database nodes."""
 
 
 @pytest.mark.slow

@@ -6,6 +6,7 @@ import ast
 import dis
 import importlib
 import importlib.util
+import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
@@ -48,7 +49,7 @@ def references_of(function: FunctionType, is_model_file: IsModelFile) -> Iterato
     for code in nested_codes(function.__code__):
         for module in _model_modules(imports_in(code, space.get("__package__")), is_model_file):
             yield from _used_attributes(module, names)
-        instructions = _instructions(code)
+        instructions = instructions_of(code)
         owner: ModuleType | None = None
         for position, instruction in enumerate(instructions):
             name, operation = instruction.argval, instruction.opname
@@ -105,8 +106,8 @@ def numbers_in(code: CodeType) -> list[Any]:
     return [
         instruction.argval
         for one in nested_codes(code)
-        for instruction in _instructions(one)
-        if instruction.opcode in dis.hasconst or instruction.opname == "LOAD_SMALL_INT"
+        for instruction in instructions_of(one)
+        if instruction.opname in ("LOAD_CONST", "LOAD_SMALL_INT", "LOAD_COMMON_CONSTANT")
         if isinstance(instruction.argval, int | float | tuple | frozenset)
     ]
 
@@ -126,7 +127,7 @@ def resolve_import(package: str | None, level: int, module: str, members: Iterab
 
 def imports_in(code: CodeType, package: str | None) -> Iterator[str]:
     """Yield the names of the modules that the import statements of some code may load, each after its packages."""
-    instructions = _instructions(code) if dis.opmap["IMPORT_NAME"] in code.co_code[::2] else ()
+    instructions = instructions_of(code) if dis.opmap["IMPORT_NAME"] in code.co_code[::2] else ()
     for level, members, one in zip(instructions, instructions[1:], instructions[2:], strict=False):
         if one.opname == "IMPORT_NAME":
             for name in resolve_import(package, level.argval, one.argval, members.argval or ()):
@@ -255,13 +256,32 @@ def assigns_nonlocals(code: CodeType) -> bool:
     return any(
         instruction.opname in ("STORE_DEREF", "DELETE_DEREF") and instruction.argval in one.co_freevars
         for one in nested_codes(code)
-        for instruction in _instructions(one)
+        for instruction in instructions_of(one)
     )
 
 
 @lru_cache(maxsize=1 << 10)  # each new system inspects the same functions again
-def _instructions(code: CodeType) -> tuple[dis.Instruction, ...]:
-    return tuple(one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG")
+def instructions_of(code: CodeType) -> tuple[dis.Instruction, ...]:
+    """Return the instructions of some code.
+
+    An instruction that loads or stores two variables is split in two. The load of a cell for a closure is named
+    ``LOAD_CLOSURE``, because it does not read the variable.
+    """
+    found = []
+    for one in dis.get_instructions(code):
+        operations = re.findall("(?:LOAD|STORE)_FAST", one.opname)
+        if len(operations) == 2:
+            pairs = zip(operations, one.argval, strict=True)
+            found += [one._replace(opname=operation, argval=name) for operation, name in pairs]
+        elif one.opname != "EXTENDED_ARG":
+            found.append(one)
+    cells = (*code.co_cellvars, *code.co_freevars)
+    return tuple(
+        one._replace(opname="LOAD_CLOSURE")
+        if one.opname.startswith("LOAD_FAST") and one.argval in cells
+        else one
+        for one in found
+    )
 
 
 def cells_of(function: FunctionType) -> dict[str, CellType]:

@@ -47,7 +47,8 @@ class UnraisableFilter:
 
 def is_from_interrupted_solver(unraisable: UnraisableHookArgs) -> bool:
     """Return whether an exception is one that Ctrl-C or a lack of memory causes in the finalizer of a z3 object."""
-    is_of_z3 = getattr(unraisable.object, "__module__", None) == "z3.z3"
+    traceback = unraisable.exc_traceback  # it begins in the finalizer
+    is_of_z3 = traceback is not None and traceback.tb_frame.f_globals.get("__name__") == "z3.z3"
     lacks_attribute = unraisable.exc_type is AttributeError  # its __init__ did not finish
     return is_of_z3 and (lacks_attribute or is_interrupted())
 

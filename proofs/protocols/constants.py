@@ -8,7 +8,7 @@ from types import FunctionType
 
 from everyway.inspection.attributes import attributes_of
 from everyway.inspection.ownership import Owner, namespace_of, owner_of, owner_of_file
-from everyway.inspection.references import cells_of, defaults_of, nested_codes, references_of
+from everyway.inspection.references import cells_of, defaults_of, numbers_in, references_of
 from everyway.language import Protocol, System
 
 from .trusted.interpreter.classes import is_record
@@ -55,8 +55,7 @@ def _parts_of(value: object) -> Iterator[object]:
 
 
 def _used_by(function: FunctionType) -> Iterator[object]:
-    for code in nested_codes(function.__code__):
-        yield from code.co_consts
+    yield from numbers_in(function.__code__)
     yield from defaults_of(function).values()
     for reference in references_of(function, lambda module, file: owner_of_file(file, module) is Owner.USER):
         yield reference.space.get(reference.name)

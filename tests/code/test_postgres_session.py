@@ -5,6 +5,7 @@ from database_cases import PostgresSql, call
 
 from everyway import ModelError, UsageError
 from everyway.code import postgres
+from everyway.explorer.control.watchdog import Interruption
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("installed_postgres")]
 psycopg = pytest.importorskip("psycopg")
@@ -116,11 +117,11 @@ def test_other_drivers_are_checked_in_the_same_way(module, adapter, connect):
 
 def test_an_interruption_within_a_callback_is_not_lost(monkeypatch, capfd):
     def interrupted(*_):
-        raise KeyboardInterrupt
+        raise Interruption  # after a KeyboardInterrupt in a callback, Python would exit with 130
 
     db = postgres(PostgresSql, SCHEMA)
     monkeypatch.setattr("everyway.code.databases.postgres.transactions.StatementLog.add", interrupted)
-    with pytest.raises(KeyboardInterrupt):
+    with pytest.raises(Interruption):
         call(db, db.state, INSERT)
     monkeypatch.undo()
     assert (call(db, db.state, SELECT)[1], capfd.readouterr().err) == ([], "")

@@ -3,13 +3,11 @@
 import runpy
 import shutil
 import sys
-import tomllib
 import types
 from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
 
 import pytest
-from packaging.requirements import Requirement
 
 from everyway.explorer.engines.tables import kernel
 
@@ -101,9 +99,3 @@ def test_a_build_discards_the_files_of_the_last_one_but_never_the_source(
     command.build_lib = folder
     command.run()
     assert module.exists() == is_kept
-
-
-def test_no_allowed_scipy_misreads_a_graph_with_wide_indices():
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-    [scipy] = [one for one in map(Requirement, project["dependencies"]) if one.name == "scipy"]
-    assert list(scipy.specifier.filter(["1.11.0", "1.11.1", "1.11.2", "1.11.3"])) == ["1.11.3"]

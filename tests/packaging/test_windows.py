@@ -11,7 +11,6 @@ import pytest
 from everyway import UsageError, check
 from everyway.cli.target import may_be_target, split_target
 from everyway.support import shell
-from everyway.testing import load_module
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -49,16 +48,8 @@ def test_everyway_knows_its_files_in_a_checkout_without_links(tmp_path):
     assert printed.split() == ["RUNTIME", "USER"]
 
 
-@pytest.mark.parametrize("line", ['name = "节点"', "节点 = 1", 'name = f"节点{1}"'])
+@pytest.mark.parametrize("line", ['name = "节点"', "节点 = 1", 'name = f"节点{1}"', "LIMIT = 2  # 节点"])
 def test_a_model_saved_as_gbk_is_refused(tmp_path, line):
     (tmp_path / "nodes.py").write_text(f"pass\npass\n{line}\n", encoding="gbk")
     with pytest.raises(UsageError, match=r"nodes\.py has a syntax error in line 3: (?i:.*utf-8)"):
         check(str(tmp_path / "nodes.py"))
-
-
-def test_gbk_in_a_comment_gets_the_advice_as_a_warning(tmp_path, caplog):
-    (tmp_path / "commented.py").write_text("pass\npass\nLIMIT = 2  # 节点\n", encoding="gbk")
-    assert load_module(tmp_path / "commented.py").LIMIT == 2
-    assert caplog.messages == [
-        "commented.py is in another encoding than UTF-8, so its lines cannot be quoted or analysed. Save it as UTF-8."
-    ]

@@ -48,7 +48,7 @@ def watch_coroutines(fail: Callable[[Ending], None]) -> None:
     previous = sys.unraisablehook
 
     def note(unraisable: Any) -> None:
-        if isinstance(unraisable.exc_value, RuntimeWarning) and inspect.iscoroutine(unraisable.object):
+        if unraisable.exc_type is RuntimeWarning and "was never awaited" in str(unraisable.exc_value):
             fail(Ending(Exit.FAILED, str(unraisable.exc_value).partition("\n")[0]))
         else:
             previous(unraisable)

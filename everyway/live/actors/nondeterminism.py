@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import builtins
 import datetime
-import dis
 import enum
 import functools
 import gc
@@ -25,6 +24,8 @@ import uuid
 from collections.abc import Callable, Collection, Iterable
 from types import BuiltinMethodType, CodeType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
+
+from everyway.inspection.references import instructions_of
 
 from ..differences import Difference, Differences, describe_choice
 from .source_lines import user_frames, user_line
@@ -266,7 +267,7 @@ def _has_seeded_order(items: Collection[Any]) -> bool:
 
 @functools.cache
 def _has_loop(code: CodeType) -> bool:
-    return any(instruction.opname == "FOR_ITER" for instruction in dis.get_instructions(code))
+    return any(instruction.opname == "FOR_ITER" for instruction in instructions_of(code))
 
 
 def _lists_a_set(frame: FrameType) -> bool:
@@ -279,5 +280,5 @@ def _lists_a_set(frame: FrameType) -> bool:
         outer.opname == "LOAD_GLOBAL"
         and outer.argval in ("list", "tuple")
         and (inner.opname == "BUILD_SET" or inner.argval in ("set", "frozenset") or inner.argval in sets)
-        for outer, inner in itertools.pairwise(dis.get_instructions(code))
+        for outer, inner in itertools.pairwise(instructions_of(code))
     )

@@ -10,7 +10,6 @@ numbers, containers, mocks and SQLite connections are watched, and only if that 
 
 from __future__ import annotations
 
-import dis
 import functools
 import inspect
 import itertools
@@ -33,7 +32,14 @@ from typing import Any, NamedTuple
 
 from everyway.inspection.attributes import UNSET, CachedFunction, attributes_of, cache_entries, is_immutable
 from everyway.inspection.ownership import Owner, namespace_of, owner_of, owner_of_class, owner_of_file
-from everyway.inspection.references import cells_of, defaults_of, names_in, read_cell, references_of
+from everyway.inspection.references import (
+    cells_of,
+    defaults_of,
+    instructions_of,
+    names_in,
+    read_cell,
+    references_of,
+)
 
 from . import probes
 from .probes import CONTAINERS, Probe, elements_of, recorder_probe
@@ -368,7 +374,7 @@ def _strictness(is_strict: bool) -> _Use:
 def _may_write(code: CodeType) -> bool:
     return not _MUTATORS.isdisjoint(code.co_names) or any(
         one.opname in _STORES or (isinstance(one.argval, CodeType) and _may_write(one.argval))
-        for one in dis.get_instructions(code)
+        for one in instructions_of(code)
     )
 
 
@@ -381,9 +387,9 @@ def _used_as_a_whole(code: CodeType) -> Iterator[str]:
     temporaries: dict[
         str, str
     ] = {}  # pytest stores each part of an assertion, and formats it after a failure
-    steps = [one for one in dis.get_instructions(code) if one.opname not in ("EXTENDED_ARG", "PUSH_NULL")]
+    steps = [one for one in instructions_of(code) if one.opname != "PUSH_NULL"]
     for previous, step, following in zip(steps, steps[1:], steps[2:], strict=False):
-        name = step.argval[-1] if "FAST_LOAD_FAST" in step.opname else step.argval
+        name = step.argval
         if "LOAD" not in step.opname or not isinstance(name, str) or previous.argval in _PYTEST_FORMATTERS:
             continue
         name = temporaries.get(name, name)
