@@ -37,6 +37,7 @@ def as_quantity(parameter: inspect.Parameter) -> tuple[inspect.Parameter, Callab
         return parameter, _unchanged
     option = copy.copy(option)  # commands share their options
     option.parser, option.metavar = _unchanged, option.metavar or metavar
+    option.min = None  # Typer would compare it with the text
     return parameter.replace(annotation=Annotated[kind, option, *metadata]), parse
 
 

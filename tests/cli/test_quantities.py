@@ -25,7 +25,8 @@ def test_every_count_and_duration_option_uses_the_quantity_parser():
         option.name
         for name in COMMANDS
         for option in program.get_command(None, name).params
-        if option.type.name.startswith(("int", "float"))
+        if option.type_descriptor.annotation in (int, float)
+        and not option.type_descriptor.parameter_info.parser
     }
     assert plain == {"port", "fault_rate", "max_work", "effort"}  # neither counts nor durations
 
