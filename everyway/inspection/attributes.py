@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import dataclasses
 import datetime
 import decimal
@@ -48,6 +49,15 @@ CachedFunction = type(cache(id))
 def per_class[T](function: Callable[[Any], T]) -> Callable[[Any], T]:
     """Cache a function of a class."""
     return lru_cache(maxsize=1 << 12)(function)
+
+
+def native_fields(value: object) -> bytes:
+    """Return the C structure of an object, without its header. It shows whether an object has changed.
+
+    The iterators of ``itertools`` have no other way to tell their position.
+    """
+    header = object.__basicsize__
+    return ctypes.string_at(id(value) + header, native_base(type(value)).__basicsize__ - header)
 
 
 @per_class

@@ -273,7 +273,8 @@ static int hook_poll(struct pollfd *set, nfds_t size, int ms) {
 static int hook___poll_chk(struct pollfd *set, nfds_t size, int ms, size_t bytes) { return hook_poll(set, size, ms); }
 
 static int hook_ppoll(struct pollfd *set, nfds_t size, const struct timespec *t, const sigset_t *mask) {
-  if (role != ACTOR || !t || !NANOSECONDS(t)) return REAL(ppoll)(set, size, t, mask);
+  if (role != ACTOR || !t) return REAL(ppoll)(set, size, t, mask);
+  if (!NANOSECONDS(t)) return note_poll(REAL(ppoll)(set, size, t, mask));
   return WAIT_UNTIL(page->now + NANOSECONDS(t), REAL(ppoll)(set, size, NULL, mask), hook_poll(set, size, 0));
 }
 

@@ -259,6 +259,22 @@ def test_process_memory_that_cannot_be_restored_is_refused_by_name():
         check(Trade((add,)))
 
 
+@pytest.mark.parametrize(
+    "make",
+    [itertools.cycle, itertools.chain, lambda items: itertools.chain(itertools.cycle(items))],
+    ids=["cycle", "chain", "nested"],
+)
+def test_a_step_of_an_iterator_from_itertools_is_refused(make):
+    servers = make(range(1000))
+    next(servers)
+
+    async def choose(shop):
+        return next(servers) % 2
+
+    with pytest.raises(ModelError, match=r"changed, but a (cycle|chain) in it cannot"):
+        check(Trade((choose,)))
+
+
 def test_an_open_socket_is_refused_by_name():
     one, other = socket.socketpair()
 

@@ -1,6 +1,7 @@
 """Two runs have equal snapshots only if no code can distinguish them."""
 
 import asyncio
+import itertools
 import random
 import re
 from collections import Counter, deque
@@ -82,6 +83,7 @@ def of(value):
         (lambda value: (one for one in [value]), 1, 2),
         (lambda value: iterated("abc", value), 1, 2),
         (lambda value: [Slotted(1), Slotted(1)] if value else twice(Slotted(1)), True, False),
+        (itertools.count, 1, 2),
         (ValueError, "a", "b"),
     ],
 )

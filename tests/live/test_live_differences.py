@@ -92,7 +92,7 @@ LEFT_WORK = {
     "task": leave_task,
     "daemon thread": lambda: threading.Thread(target=increment, daemon=True).start(),
     "exit handler": lambda: atexit.register(increment) and None,
-    "process": lambda: multiprocessing.get_context("fork").Process(target=increment).start(),
+    "process": lambda: multiprocessing.Process(target=increment).start(),
 }
 
 
@@ -425,6 +425,7 @@ def test_uses_of_the_hash_seed_are_named(live):
     assert_notices(explore(lambda: loop({"x", "y"})), "holds", "a sends requests in the order of a set")
     assert_notices(explore(deduplicate), "holds", "a sends requests in the order of a set")
     assert_notices(explore(lambda: copy({"x", "y"})), "holds", "a sends requests in the order of a set")
+    assert_notices(explore(lambda: copy({1, 2})), "holds")
     assert_notices(explore(lambda: loop(sorted({"x", "y"}))), "holds")
     assert_notices(explore(lambda: loop({hash(1), 2})), "holds")
 

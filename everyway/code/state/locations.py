@@ -24,6 +24,7 @@ from everyway.inspection.attributes import (
     instance_dict,
     is_immutable,
     native_base,
+    native_fields,
     read_slot,
     slots_of,
 )
@@ -249,8 +250,9 @@ class Fingerprint(Location):
         if isinstance(self.owner, io.IOBase):
             with suppress(OSError, ValueError):
                 return [self.owner.tell(), getattr(self.owner, "getvalue", str)()]
-        elif type(self.owner).__module__ == "itertools" and "0x" not in repr(self.owner):
-            return [repr(self.owner)]
+        elif type(self.owner).__module__ == "itertools":
+            sources = [one for one in gc.get_referents(self.owner) if isinstance(one, Iterator)]
+            return [native_fields(self.owner), *(Fingerprint(one).initial for one in sources)]
         else:
             return [ValueSnapshot({}, None).of(self.owner)]
         return []

@@ -13,6 +13,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import gc
+import itertools
 import logging
 import re
 import threading
@@ -343,7 +344,7 @@ def _reader(kind: type) -> Reader | None:
         base = types.BuiltinFunctionType
     if base in _READERS:
         return _READERS[base]
-    if base in VALUES:
+    if base in VALUES or base is itertools.count:
         return lambda _, value: base.__repr__(value)
     module = base.__module__
     if issubclass(base, BaseException) and module == "builtins":

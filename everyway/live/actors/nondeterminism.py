@@ -56,7 +56,7 @@ _SLICE = re.compile(rb"(?:\.hex(?:\(\))?|\))?\[(?:0?:(\d+)|-(\d+):)\]")
 """What follows the call in ``uuid4().hex[:4]`` or ``str(uuid4())[-4:]``."""
 _REMAINDER = re.compile(rb"\.int ?% ?(\d+)")
 """What follows the call in ``uuid4().int % 100``."""
-_ITERATORS = {type(iter(set[str]())): set, type(iter(list[str]())): list, type(iter(())): list}
+_SET_ITERATOR = type(iter(set[str]()))
 _ADVICE = "All actors have the test's hash seed, while real processes each have their own (PYTHONHASHSEED)"
 
 
@@ -195,13 +195,9 @@ class NondeterminismWatch:
             return
         self._inspected.update((frame.f_code, frame.f_lasti) for frame in loops)
         # A running frame hides its iterators, but the collector lists them. It leaves out all from before the fork.
-        kinds = {
-            _ITERATORS[type(iterator)]
-            for iterator in gc.get_objects()
-            if type(iterator) in _ITERATORS and any(map(_has_seeded_order, gc.get_referents(iterator)))
-        }
-        if set not in kinds:
-            loops = [frame for frame in loops if list in kinds and _lists_a_set(frame)]
+        iterators = (one for one in gc.get_objects() if type(one) is _SET_ITERATOR)
+        if not any(map(_has_seeded_order, gc.get_referents(*iterators))):
+            loops = [frame for frame in loops if _lists_a_set(frame)]
         if loops:
             self._differences.note(
                 Difference.SET_ORDER,
@@ -271,9 +267,12 @@ def _has_loop(code: CodeType) -> bool:
 
 
 def _lists_a_set(frame: FrameType) -> bool:
-    """Return whether a function has ``list(set(...))``, ``list(a_set)`` or the like, and sorts nothing."""
+    """Return whether a function has ``list(set(...))``, ``list(a_set)`` or the like, and sorts nothing.
+
+    A loop over a list has no iterator object. So the function must also hold a string, which may be the current item.
+    """
     code, variables = frame.f_code, frame.f_locals
-    if {"sort", "sorted"} & set(code.co_names):
+    if {"sort", "sorted"} & set(code.co_names) or not any(map(_depends_on_seed, variables.values())):
         return False
     sets = [name for name, value in variables.items() if type(value) in (set, frozenset)]
     return any(

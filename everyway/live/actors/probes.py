@@ -15,7 +15,14 @@ from contextlib import suppress
 from types import FunctionType
 from typing import Any
 
-from everyway.inspection.attributes import ATOMS, UNSET, attributes_of, instance_dict, native_base
+from everyway.inspection.attributes import (
+    ATOMS,
+    UNSET,
+    attributes_of,
+    instance_dict,
+    native_base,
+    native_fields,
+)
 from everyway.inspection.classes import with_subclasses
 
 CONTAINERS = (dict, list, tuple, set, frozenset, deque)
@@ -125,6 +132,8 @@ def _native_state(value: Any) -> Any:
             return os.fstat(value.fileno()).st_size
         if base.__name__ == "SimpleQueue":
             return value.qsize()
+        if base.__module__ == "itertools":
+            return native_fields(value)
         with suppress(TypeError):  # shared memory, an array
             return zlib.crc32(memoryview(value))
         if base is type(value) and instance_dict(value) is None:

@@ -22,6 +22,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.inspection.attributes import attributes_of
+from everyway.inspection.classes import with_subclasses
 from everyway.inspection.ownership import Owner, owner_of
 
 from .safe_memory import is_client_class, is_harmless_module
@@ -107,10 +108,9 @@ def _user_function(thread: Any) -> Callable[[], Any] | None:
 
 def reset_executors() -> None:
     """Let each ``ThreadPoolExecutor`` start new threads, as if it had not been used. Call this after the fork."""
-    if (module := sys.modules.get("concurrent.futures.thread")) is None or not module._threads_queues:
+    if (module := sys.modules.get("concurrent.futures.thread")) is None:
         return
-    module._threads_queues.clear()
-    for one in gc.get_objects():
+    for one in gc.get_referrers(*with_subclasses(module.ThreadPoolExecutor)):
         if issubclass(type(one), module.ThreadPoolExecutor) and hasattr(one, "_threads"):
             one._threads, one._work_queue = set(), queue.SimpleQueue()
             one._idle_semaphore, one._shutdown_lock = threading.Semaphore(0), threading.Lock()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import gc
+import multiprocessing
 import os
 import signal
 import socket
@@ -53,6 +54,10 @@ class Zygote:
                     for loop in loops:
                         loop.resume_on_demand()
                     reset_executors()
+                    if (
+                        multiprocessing.get_start_method() == "forkserver"
+                    ):  # its server would outlive the actor
+                        multiprocessing.set_start_method("fork", force=True)
                     _serve(listener, scenario, inherited, self.missing_threads, acceptors, differences)
                 except BaseException:
                     traceback.print_exc()
