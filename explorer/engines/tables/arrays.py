@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from array import array
 from collections.abc import Iterator
 from typing import Any
@@ -52,6 +53,8 @@ class GrowingArray:
         self._room: Array = np.zeros(1 << 8, dtype)
         self.count, self.width = 0, width
         self._address = 0
+        self._unshared = object()
+        """Has the reference count that ``_room`` has while there is no view of it."""
 
     @property
     def address(self) -> int:
@@ -119,9 +122,10 @@ class GrowingArray:
     def _resize(self, size: int, memory: MemoryBudget | None) -> None:
         if memory is not None:
             memory.claim(size * self._room.itemsize - (self.nbytes if self.nbytes > MAX_COPIED_BYTES else 0))
-        try:
-            self._room.resize(size)
-        except ValueError:  # a view of the array is still alive
+        # NumPy's own check takes the attribute for a second reference.
+        if sys.getrefcount(self._room) == sys.getrefcount(self._unshared):
+            self._room.resize(size, refcheck=False)
+        else:  # a view of the array is still alive
             self._room = np.concatenate([self._room, np.zeros(size, self._room.dtype)])
 
     def rewrite(self, rewritten: LayoutChange) -> None:

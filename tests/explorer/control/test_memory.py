@@ -207,6 +207,17 @@ def test_an_array_that_may_be_copied_to_grow_needs_room_for_the_copy(monkeypatch
     array.make_room(1_000_001, memory.MemoryBudget(memory.RESERVE_BYTES + 1_500_000))
 
 
+@pytest.mark.parametrize("has_view", [False, True])
+def test_an_array_grows_in_place_unless_a_view_of_it_is_alive(has_view):
+    array = GrowingArray("uint8")
+    array.add_uninitialized(3)[:] = 7
+    view = array.items if has_view else None
+    room = id(array._room)
+    array.make_room(1_000_000)
+    assert (id(array._room) != room) == has_view
+    assert (view if has_view else array.items).tolist() == [7, 7, 7]
+
+
 def test_a_search_first_frees_the_cyclic_garbage_of_earlier_ones(monkeypatch):
     class Tables:
         def __init__(self):
