@@ -24,4 +24,6 @@ def _expand(hint: Any, meanings: Mapping[Any, Any]) -> Any:
     if isinstance(origin, TypeAliasType):
         parameters = dict(zip(origin.__type_params__, arguments, strict=False))
         return _expand(origin.__value__, {**meanings, **parameters, origin: Any})  # Any ends a recursion
-    return hint if arguments == get_args(hint) else origin[arguments]
+    if arguments == get_args(hint):
+        return hint
+    return origin[arguments[0]] if len(arguments) == 1 else origin[arguments]  # ClassVar refuses a tuple

@@ -1,6 +1,6 @@
 """An alias from a ``type`` statement has the same effect in a model as the type that it names."""
 
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, ClassVar, Literal
 
 import pytest
 from attrs import frozen
@@ -50,6 +50,7 @@ def test_a_class_that_the_alias_excludes_withholds_the_pass():
     [
         (Count, int),
         (Count | None, int | None),
+        (ClassVar[Count], ClassVar[int]),
         (frozenset[tuple[Role, Count]], frozenset[tuple[Literal["follower", "leader"], int]]),
         (Table[Count, str], Map[str, int]),
         (Tree, tuple[Any, ...] | int),
