@@ -103,6 +103,15 @@ def test_the_work_that_an_actor_leaves_is_run(live, work):
     assert_notices(live.reports[-1], "holds", *["the daemon thread from"] if work == "daemon thread" else [])
 
 
+def test_an_actor_may_choose_the_start_method_of_multiprocessing(live):
+    def choose():
+        multiprocessing.set_start_method("spawn")
+        increment()
+        return multiprocessing.get_start_method()
+
+    assert outcomes(live, {"a": choose}, lambda run: run.results["a"]) == ["spawn"]
+
+
 def test_work_that_does_not_end_leaves_the_verdict_undecided(live):
     def thread():
         increment()

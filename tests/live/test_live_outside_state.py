@@ -163,6 +163,7 @@ def application(tmp_path, monkeypatch):
         "capsys",
         "buffer",
         "iterator",
+        "nested iterator",
         "helper",
         "object",
         "hidden mock",
@@ -175,7 +176,8 @@ def application(tmp_path, monkeypatch):
 def test_memory_that_the_check_reads_beside_a_server_is_refused(live, caplog, capsys, application, kind):
     send, buffer, numbers = mock.create_autospec(append), io.StringIO(), itertools.count()
     counter, application.mailer, count_sent = application.Counter(), mock.Mock(), application.count_sent
-    shop = application.Shop()
+    shop, chained = application.Shop(), itertools.chain(itertools.cycle(range(9)))
+    next(chained)
     db, shared = sqlite3.connect(":memory:"), multiprocessing.Value("i")
     db.execute("CREATE TABLE mail (x)")
     effect, check = {
@@ -184,6 +186,7 @@ def test_memory_that_the_check_reads_beside_a_server_is_refused(live, caplog, ca
         "capsys": (lambda: print("x"), lambda: count() and not capsys.readouterr().out),
         "buffer": (lambda: buffer.write("x"), lambda: count() and not buffer.getvalue()),
         "iterator": (lambda: next(numbers), lambda: count() and next(numbers) <= 1),
+        "nested iterator": (lambda: next(chained), lambda: count() and next(chained) <= 2),
         "helper": (lambda: application.SENT.append(1), lambda: count() and count_sent() <= 1),
         "object": (counter.add, lambda: count() and counter.total() <= 1),
         "hidden mock": (application.mailer, lambda: application.count_mails() <= 1),

@@ -133,7 +133,8 @@ def _native_state(value: Any) -> Any:
         if base.__name__ == "SimpleQueue":
             return value.qsize()
         if base.__module__ == "itertools":
-            return native_fields(value)
+            sources = [one for one in gc.get_referents(value) if isinstance(one, Iterator)]
+            return repr([native_fields(value), *map(_native_state, sources)])
         with suppress(TypeError):  # shared memory, an array
             return zlib.crc32(memoryview(value))
         if base is type(value) and instance_dict(value) is None:

@@ -54,10 +54,7 @@ class Zygote:
                     for loop in loops:
                         loop.resume_on_demand()
                     reset_executors()
-                    if (
-                        multiprocessing.get_start_method() == "forkserver"
-                    ):  # its server would outlive the actor
-                        multiprocessing.set_start_method("fork", force=True)
+                    _fork_by_default()
                     _serve(listener, scenario, inherited, self.missing_threads, acceptors, differences)
                 except BaseException:
                     traceback.print_exc()
@@ -76,6 +73,13 @@ def end_with_parent(parent: int) -> None:
     ctypes.CDLL(None).prctl(_SET_PARENT_DEATH_SIGNAL, ctypes.c_ulong(signal.SIGKILL))
     if os.getppid() != parent:
         os._exit(1)
+
+
+def _fork_by_default() -> None:
+    """Make "fork" the default start method of ``multiprocessing``. Its own fork server fails to start in an actor."""
+    vars(multiprocessing.context)["_default_context"]._default_context = multiprocessing.get_context("fork")
+    if multiprocessing.get_start_method(allow_none=True) == "forkserver":  # the test has used the old default
+        multiprocessing.set_start_method(None, force=True)
 
 
 def _serve(
