@@ -111,7 +111,7 @@ else:
 
 _sys.meta_path.insert(0, _import_finder)
 
-__version__ = "0.18.0"
+__version__ = "0.19.0"
 
 __all__ = [
     "LATER",

@@ -135,11 +135,20 @@ def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, na
     assert result(report) == result(fresh)
 
 
-@pytest.mark.parametrize("release", since("0.3"))
+@pytest.mark.parametrize("release", [one for one in since("0.3") if one not in since("0.18")])
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_with_a_partition_begins_again_because_it_lacks_the_drops(everyway, stored, release):
     report = run(everyway, "resume", stored(f"{release}/symmetric"))
     assert "a partition or a cut lost no message" in report["statistics"]["checkpoint_error"]
+    words = "2pc --participants 3 --partitions 1 --losses 1"
+    assert result(report) == result(run_fresh(everyway, *words.split()))
+
+
+@pytest.mark.parametrize("release", since("0.18"))
+@pytest.mark.usefixtures("without_explanations")
+def test_a_checkpoint_with_the_drops_of_a_partition_continues(everyway, stored, release):
+    report = run(everyway, "resume", stored(f"{release}/symmetric"))
+    assert report["statistics"]["checkpoint_error"] is None
     words = "2pc --participants 3 --partitions 1 --losses 1"
     assert result(report) == result(run_fresh(everyway, *words.split()))
 
@@ -257,9 +266,12 @@ def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
     folder = stored(f"{release}/counters-climb")
     keys = stored_keys(folder)
     kept, problem = recalled(shutil.copytree(folder, Path("copy")), Check.of(find_target("counters.py")))
-    partitions = 4  # the position of that axis
-    assert kept == [key for key in keys if not CheckKey.from_stored(key).levels[partitions]]
-    assert "a partition or a cut lost no message" in problem
+    if release in since("0.18"):
+        assert (kept, problem) == (keys, "")
+    else:
+        partitions = 4  # the position of that axis
+        assert kept == [key for key in keys if not CheckKey.from_stored(key).levels[partitions]]
+        assert "a partition or a cut lost no message" in problem
     done = everyway("resume", folder, "counters.py", "--within", "10min")
     assert (done.exit_code, caplog.messages) == (0, [])
 
