@@ -21,7 +21,6 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from .advice import advise_on_check, advise_on_frontier
 from .case import Case, case_in, case_of, has_case, has_unconfirmed_run
 from .caveats import caveats_of_check, caveats_of_frontier, claim_of_verdict, claims_of_frontier, select
-from .empty_promises import describe_empty_promises
 from .missed_goals import advise_on_missed_goal
 from .record import CheckRecord
 from .repairs import RepairedResult, results_with_repairs
@@ -69,10 +68,6 @@ class Answer[Result: (CheckRecord, "Frontier")](ABC):
     def unreached(self) -> UnreachedCode:
         """The steps and the conditions of promises that never ran."""
 
-    @abstractmethod
-    def empty_promises(self) -> list[str]:
-        """Return a line for each size of 0 that leaves some passes without meaning."""
-
 
 class CheckAnswer(Answer[CheckRecord]):
     """The answer of a single check or a simulation."""
@@ -110,11 +105,6 @@ class CheckAnswer(Answer[CheckRecord]):
     def unreached(self) -> UnreachedCode:
         """Measured only in a complete check without a violation."""
         return unreached_in_check(self.result)
-
-    def empty_promises(self) -> list[str]:
-        """Return the lines for the promises that hold."""
-        holding = [verdict.property for verdict in self.result.verdicts if verdict.outcome is Outcome.HOLDS]
-        return describe_empty_promises(self.result.check, holding, self.result.patience)
 
     @cached_property
     def missed_goals(self) -> dict[Property, str]:
@@ -183,14 +173,6 @@ class FrontierAnswer(Answer["Frontier"]):
     def unreached(self) -> UnreachedCode:
         """Measured by repeating the checks with single faults."""
         return unreached_in_frontier(self.result)
-
-    def empty_promises(self) -> list[str]:
-        """Return the lines for the promises that nothing breaks."""
-        frontier = self.result
-        if frontier.is_interrupted or frontier.stuck_call:
-            return []
-        unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
-        return describe_empty_promises(frontier.check, unbroken)
 
 
 @overload

@@ -1,4 +1,4 @@
-"""Admission: applies the guards of ``check`` to a model whose verdict comes from a solver.
+"""Admission: applies the guards of ``check`` to a model whose verdict comes from a solver or a stored schedule.
 
 A proof must not be easier to get for a mistaken model than a check is. So small searches examine the model as a
 check does. Their verdicts are not used.
@@ -16,13 +16,13 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditExtent, Decision, decide
 from everyway.explorer.engine import Explored
-from everyway.explorer.mistakes.slips import SLIP
-from everyway.explorer.mistakes.vacuity import UNMET_PREMISE, UNUSED_BUDGET, notices
+from everyway.explorer.mistakes.vacuity import FAULT_NOT_TRIED, UNMET_PREMISE, UNUSED_BUDGET, notices
 from everyway.explorer.portfolio import PORTFOLIO
-from everyway.explorer.verdict import Outcome
+from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language.faults import Faults
 from everyway.language.finding import Basis, Finding
+from everyway.language.finding_kinds import kind_of
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
@@ -30,7 +30,7 @@ from everyway.support.errors import ModelError
 from everyway.support.naming import counted
 
 from .rules import conclude
-from .saw_nothing import MAX_PROBE_STATES, SAW_NOTHING
+from .saw_nothing import MAX_PROBE_STATES
 from .single_check import findings_of
 
 MAX_STATES = 2_000
@@ -39,8 +39,6 @@ MAX_FURTHER_STATES = 50_000
 """The size of each search for something that has not happened in that one."""
 TIME_SHARE = 0.15
 """The part of the caller's time limit that each search may take."""
-_ABOUT_PROMISES = (SLIP, SAW_NOTHING)
-"""The findings that withhold a solver's pass too. The others are about the limits of these small searches."""
 
 
 def admit(
@@ -71,7 +69,9 @@ def admit(
     decision = _search(check, AuditExtent.FULL)
     findings = list(decision.audit.findings)
     if timing is None:  # what never happens under these bounds may happen under others
-        ignored = [UNMET_PREMISE] if with_more_faults is None else [UNMET_PREMISE, UNUSED_BUDGET]
+        ignored = (
+            [UNMET_PREMISE] if with_more_faults is None else [UNMET_PREMISE, UNUSED_BUDGET, FAULT_NOT_TRIED]
+        )
         unused = _never_happened(check, decision, ignored)
         if with_more_faults is not None:
             unused = _unrefuted(evolve(check, system=with_more_faults), unused)
@@ -80,8 +80,12 @@ def admit(
             findings += _unmet_premise(check, promise)
     probe = evolve(check, limits=evolve(limits, max_states=MAX_PROBE_STATES))
     asked = evolve(check, properties=[promise, *others])
-    concluded = conclude(asked, decision.verdicts, findings, doubts={}, probe=probe).findings
-    return tuple(one if one.code in _ABOUT_PROMISES else evolve(one, promises=()) for one in concluded)
+    presumed = [  # as if the solver had proved it
+        Verdict(one.property, Outcome.HOLDS) if one.outcome is Outcome.UNKNOWN else one
+        for one in decision.verdicts
+    ]
+    concluded = conclude(asked, presumed, findings, doubts={}, probe=probe).findings
+    return tuple(one if kind_of(one.code).is_mistake else evolve(one, promises=()) for one in concluded)
 
 
 def _never_happened(check: Check, first: Decision[Explored], ignored: Sequence[str]) -> list[Finding]:
@@ -143,6 +147,7 @@ def _unmet_premise(check: Check, promise: Property) -> Iterator[Finding]:
         yield Finding(
             UNMET_PREMISE,
             f"the premise of '{claim_of(promise)}' was never true in a check of {states}, so it may say nothing",
+            subject=promise.name,
         )
 
 

@@ -10,6 +10,7 @@ from typing import Any
 
 from everyway.inspection.classes import with_subclasses
 from everyway.inspection.places import member_place
+from everyway.invariants.machinery.property import Property
 from everyway.language.declaration import call_declaration, check_arguments
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.message import Message
@@ -18,6 +19,9 @@ from everyway.language.shared import Shared, inherited_action_names
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.errors import ModelError, did_you_mean
+from everyway.support.spelling import normalize_name
+
+from .promises import extra_promises, promised
 
 
 def declared_unused(system: TransitionSystem) -> list[type | str]:
@@ -41,17 +45,29 @@ def _read_entries(system: System | Shared, setting: str) -> list[type | str]:
         return []
     is_single = isinstance(declared, (str, type)) or not isinstance(declared, Iterable)
     entries = [declared] if is_single else list(declared)
-    names = [one for one in entries if not isinstance(one, type)]
+    names = [one for one in entries if not isinstance(one, type | Property)]
     known = sorted(set(_known_names(system))) if names else []
-    for name in names:
-        if name not in known:
-            kinds = "message class or handler" if isinstance(system, System) else "action"
+    promises = [one for one in entries if isinstance(one, Property)]
+    for name in (one for one in names if one not in known):
+        same = [
+            one for one in _known_promises(system) if normalize_name(one.name) == normalize_name(str(name))
+        ]
+        promises += same
+        if not same:
+            kinds = "message class, handler or promise" if isinstance(system, System) else "action or promise"
             advice = did_you_mean(name, known) if isinstance(name, str) else " Give its name as a string."
             raise ModelError(
                 f"{type(model).__name__}.{setting} lists {name!r}, but no {kinds} has that name.{advice}",
                 place=member_place(model, setting),
             )
-    return entries
+    return [*(one for one in entries if not isinstance(one, Property)), *(one.name for one in promises)]
+
+
+def _known_promises(system: System | Shared) -> Iterator[Property]:
+    """Yield the model's promises, and those that its files define for other parameters or variants."""
+    yield from (*promised(system), *extra_promises(system))
+    for module in {kind.__module__ for kind in type(model_of(system)).__mro__} & sys.modules.keys():
+        yield from (one for one in vars(sys.modules[module]).values() if issubclass(type(one), Property))
 
 
 def _known_names(system: System | Shared) -> Iterator[str]:

@@ -3,19 +3,23 @@
 Only a step that leaves its node unchanged withholds anything (``HandlerOutcome.only_resends``).
 
 The request of a call is withheld only if the user has set ``copies``. A retry that overtakes its original is a common
-cause of bugs, and requests cannot pile up, because ``Calls`` merges the equal ones whose caller has hung up.
+cause of bugs, and requests cannot pile up, because ``with_merged_requests`` limits the abandoned ones.
 """
 
 from __future__ import annotations
 
+from attrs import evolve
+
 from everyway.language.action import Action, Kind
-from everyway.language.finding import COPY_WITHHELD, copies_bounded
+from everyway.language.finding import COPY_WITHHELD, copies_bounded, requests_merged
 from everyway.language.message import Call, Envelope
+from everyway.language.network import Link
 from everyway.language.world import World
 
 from .behaviour import query
 from .definition import SystemDefinition, TimeBounds
 from .handler_outcome import HandlerOutcome
+from .polls import MAX_COPIES
 
 
 def copy_limit(system: SystemDefinition, action: Action) -> int | None:
@@ -48,6 +52,26 @@ def withheld_messages(system: SystemDefinition, world: World, action: Action) ->
         # Copies that are sent at a bounded rate and leave within a bounded time cannot pile up.
         return [sent for sent in withheld if not _leaves_in_time(system, bounds, world, sent)]
     return withheld
+
+
+def abandoned_limit(system: SystemDefinition, request: Envelope) -> int:
+    """Return how many equal requests may be in flight after their caller has hung up.
+
+    A caller that can retry forever fills any limit, so it gets a low one. So does production code, whose polls are not
+    known.
+    """
+    is_endless = system.start[request.sender]._runs() or system.polls.of(request) is not None
+    return max(system.copy_bound + 1, 0 if is_endless else MAX_COPIES)
+
+
+def with_merged_requests(system: SystemDefinition, link: Link) -> Link:
+    """Return a link without the abandoned requests that exceed their limit, and record that for the report."""
+    calls = link.calls
+    for request, number in link.calls.further:
+        if number > system.copy_bound + 1 and number > (limit := abandoned_limit(system, request)):
+            calls = evolve(calls, further=calls.further - {(request, number)})
+            system.applied_rules.add(requests_merged(limit))
+    return link if calls is link.calls else evolve(link, calls=calls)
 
 
 def keeps_withheld_step(system: SystemDefinition, outcome: HandlerOutcome) -> bool:

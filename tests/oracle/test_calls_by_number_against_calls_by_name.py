@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 from hypothesis import strategies as st
 from testkit.random_cases import tried
 
@@ -18,12 +20,12 @@ class Named:
         self.open: list[int] = []
         self.at_work: list[int] = []
 
-    def content(self) -> set[tuple[Call, str, int | None]]:
+    def content(self) -> Counter[tuple[Call, str, int | None]]:
         """Return the messages in flight, each with the number of its open call; forgotten requests have none."""
-        return {
+        return Counter(
             (kind, text, self.open.index(name)) if name in self.open else (Call.FORGOTTEN, text, None)
             for name, (kind, text) in self.under_way.items()
-        }
+        )
 
     def called(self, place: int, text: str) -> None:
         self.count += 1
@@ -33,8 +35,7 @@ class Named:
     def arrived(self, kind: Call, text: str, number: int | None) -> None:
         if number is None:
             alike = [name for name, one in self.under_way.items() if one[1] == text and name not in self.open]
-            for name in alike:
-                del self.under_way[name]
+            del self.under_way[alike[0]]
             self.at_work.append(alike[0])
             return
         name = self.open[number]
@@ -48,6 +49,7 @@ class Named:
         for name, one in list(self.under_way.items()):
             if name == self.open[number] if number is not None else one[1] == text and name not in self.open:
                 del self.under_way[name]
+                return
 
     def answered(self, number: int, text: str) -> None:
         name = self.at_work.pop(number)
@@ -60,11 +62,11 @@ class Named:
             del self.under_way[name]
 
 
-def numbered(calls: Calls) -> set[tuple[Call, str, int | None]]:
-    return {
+def numbered(calls: Calls) -> Counter[tuple[Call, str, int | None]]:
+    return Counter(
         (one.call, one.message, None if one.call is Call.FORGOTTEN else one.number or 0)
         for one in calls.content()
-    }
+    )
 
 
 @tried(100, 600, choices=st.lists(st.integers(0, 10**6), max_size=30))

@@ -11,6 +11,7 @@ test can negate it in a subclass.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import cache, cached_property
 from typing import NamedTuple
@@ -246,7 +247,12 @@ class IntegerTime:
             messages = self.in_order(entry for entry in rest + sent if not entry[0].call)
             # A loss in a queue leads to this world only for some of the equal copies.
             if [envelope for envelope, _ in messages] == [envelope for envelope, _ in expected]:
-                calls = [(one, self.age_in_call(one, rest, action)) for one in after.in_flight() if one.call]
+                counts = Counter(one for one in after.in_flight() if one.call)
+                calls = [
+                    (one, age)
+                    for one, count in counts.items()
+                    for age in self.ages_in_calls(one, count, rest, action)
+                ]
                 yield (*messages, *calls)
 
     def remainders(self, flight: Flight, action: Action) -> Iterator[Flight]:
@@ -270,16 +276,17 @@ class IntegerTime:
             messages = sorted(messages, key=lambda entry: (type(entry[0].message).__name__, entry[1]))
         return tuple(sorted(messages, key=lambda entry: (entry[0].sender, entry[0].to)))
 
-    def age_in_call(self, envelope: Envelope, rest: Flight, action: Action) -> int:
-        """Return the age of a request or an answer after a step that has left ``rest`` in flight."""
+    def ages_in_calls(self, envelope: Envelope, count: int, rest: Flight, action: Action) -> list[int]:
+        """Return the ages of the copies of a request or an answer after a step that has left ``rest`` in flight."""
         if envelope.call is not Call.FORGOTTEN:
-            return 0 if envelope in action.sent else dict(rest)[envelope]
+            return [0 if envelope in action.sent else dict(rest)[envelope]]
         request = Envelope(envelope.sender, envelope.to, envelope.message, Call.REQUEST)
-        return self.merged_age([age for other, age in rest if other in (envelope, request)])
+        ages = self.abandoned_ages([age for other, age in rest if other in (envelope, request)])
+        return [*ages, 0][:count]  # the caller may have crashed in the step that sent one
 
-    def merged_age(self, ages: list[int]) -> int:
-        """Return the age of equal abandoned requests. There is none if the caller crashed in the step that sent it."""
-        return max(ages, default=0)
+    def abandoned_ages(self, ages: list[int]) -> list[int]:
+        """Return the ages of equal abandoned requests. The first ones remain if there are too many."""
+        return sorted(ages, reverse=True)
 
     # Timers.
 

@@ -48,7 +48,8 @@ def calls_in(world: World) -> Iterator[Call]:
         for caller, link in links.items():
             calls, by = link.calls, link.calls.workers or (0,) * len(link.calls.open)
             for request in calls.forgotten:
-                yield Call(caller, node.id, "asked", False, request.message)
+                for again in range(calls.count_forgotten(request)):
+                    yield Call(caller, node.id, "asked", False, request.message, again=again)
             for request, count in calls.copies.counts if hasattr(calls, "copies") else ():
                 for copy in range(1, count + 1):
                     yield Call(caller, node.id, "asked", False, request.message, copy)

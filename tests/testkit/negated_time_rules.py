@@ -164,8 +164,8 @@ CLOCK_RULES = {
     ),
     "call: a new request restarts": variant(calls_again=never),
     "call: other steps do not": variant(calls_again=lambda self, timer, action: is_own_step(timer, action)),
-    "call: an abandoned request keeps its age": variant(merged_age=lambda self, ages: 0),
-    "call: the oldest merged request remains": variant(merged_age=lambda self, ages: min(ages, default=0)),
+    "call: an abandoned request keeps its age": variant(abandoned_ages=lambda self, ages: [0] * len(ages)),
+    "call: the oldest merged requests remain": variant(abandoned_ages=lambda self, ages: sorted(ages)),
     "awaiting: a sign of life restarts": variant(hears_from=never),
     "awaiting: other steps do not": variant(
         hears_from=lambda self, timer, awaited, action: is_own_step(timer, action)

@@ -1,52 +1,49 @@
 """Finds the promises that hold vacuously because a size of the model is 0.
 
 A promise is empty if nothing that it reads ever changes. A size is named only if raising it to 1 changes that. Most
-promises are cleared by a few random steps; the others need a small search, and get no remark unless it decides.
+promises are cleared by a few random steps; the others need a small search, which may run out of work.
 """
 
 from __future__ import annotations
 
-import time
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
 from attrs import evolve
 
-from everyway.answer.follow_up import decide_further, skipping_unfit_checks
-from everyway.explorer import Check, Limits, Outcome
-from everyway.explorer.check import promised
-from everyway.explorer.conclusion.saw_nothing import random_steps
-from everyway.explorer.control.deadline import try_until
+from everyway.explorer.check import Check, promised
+from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
-from everyway.language import Action, Kind, ModelError, System, World
+from everyway.language import Action, Kind, ModelError, System, UsageError, World
 from everyway.language.arguments import with_parameters
+from everyway.language.finding import Basis, Finding
 from everyway.language.model import zero_sizes
 from everyway.language.reads import Read, value_of
 from everyway.language.recording import Recorder
 from everyway.language.transition_system import TransitionSystem, has_parts, model_of
 from everyway.support.naming import enumerated
 
-MAX_STATES, MAX_SECONDS = 50_000, 5.0
-"""The limit of each search, and a safety limit for all of them."""
+from .further_search import search_briefly
+from .saw_nothing import random_steps
+
+EMPTY_PROMISE = "promise-empty"
+MAX_WORK = 2.0
+"""The limit of each search, in units of about a second."""
 _KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.RECOVERABLE, PropertyKind.EVERY_STEP)
 
 
-def describe_empty_promises(
-    check: Check, holding: Iterable[Property], seconds: float = MAX_SECONDS
-) -> list[str]:
-    """Return a line for each size of 0 that leaves some of the promises empty."""
+def empty_promises(check: Check, holding: Iterable[Property]) -> Iterator[Finding]:
+    """Yield a notice for each size of 0 that leaves some of the promises empty."""
     promises = [promise for promise in holding if promise.kind in _KINDS and promise.refines is None]
-    if not (promises and has_parts(check.system) and zero_sizes(model_of(check.system))):
-        return []
-    lines: list[str] = []
-    with skipping_unfit_checks():
-        try_until(time.monotonic() + seconds, lambda: lines.extend(_describe(check, promises)))
-    return lines
+    if promises and has_parts(check.system) and zero_sizes(model_of(check.system)):
+        with suppress(ModelError, UsageError):  # the model need not work at another size
+            yield from _describe(check, promises)
 
 
-def _describe(check: Check, promises: Sequence[Property]) -> Iterator[str]:
+def _describe(check: Check, promises: Sequence[Property]) -> Iterator[Finding]:
     outcomes = _decide_constancy(check, promises)
-    empty = [promise for promise in promises if outcomes[promise.name] is Outcome.HOLDS]
+    empty = [promise for promise in promises if outcomes[promise.name] is not Outcome.VIOLATED]
     model = model_of(check.system)
     for size in zero_sizes(model):
         if not empty:
@@ -59,10 +56,11 @@ def _describe(check: Check, promises: Sequence[Property]) -> Iterator[str]:
             names = enumerated([f'"{claim_of(promise)}"' for promise in filled])
             words = size.lstrip("_").split("_")
             reads, them = ("reads", "it") if len(filled) == 1 else ("read", "them")
-            yield (
+            text = (
                 f"with 0 {' '.join(words)}, {names} {reads} nothing that changes; "
                 f"to test {them}, use --{'-'.join(words)} 1"
             )
+            yield Finding(EMPTY_PROMISE, text, rests_on=Basis.SAMPLE, promises=[one.name for one in filled])
             empty = [promise for promise in empty if promise not in filled]
 
 
@@ -75,8 +73,8 @@ def _decide_constancy(check: Check, promises: Sequence[Property]) -> dict[str, O
             probes = [probe for probe in probes if probe.judge(state) is None]
             if not probes:
                 return outcomes
-    further = Check(check.system, probes, check.timing, stop_when_decided=True)
-    decision = decide_further(further, Limits(max_states=MAX_STATES, max_memory=check.limits.max_memory))
+    further = Check(check.system, probes, check.timing, limits=check.limits, stop_when_decided=True)
+    decision = search_briefly(further, MAX_WORK)
     return outcomes | {verdict.property.name: verdict.outcome for verdict in decision.verdicts}
 
 

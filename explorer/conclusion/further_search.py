@@ -1,0 +1,75 @@
+"""The searches that a pass needs besides the first one. Their work is limited, and an unfinished one grants no pass."""
+
+import time
+from collections.abc import Iterable
+
+from attrs import evolve
+
+from everyway.explorer.check import Check
+from everyway.explorer.control.statistics import Statistics
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import AuditExtent, Decision, decide
+from everyway.explorer.engine import Allowance, Explored, stopping_at_work
+from everyway.explorer.portfolio import PORTFOLIO
+from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict
+
+MIN_WORK, WORK_FACTOR = 20.0, 10
+"""The limit of each search, in units of about a second: this much, or this multiple of the first search."""
+WORK_AFTER_VIOLATION = 1.0
+"""Replaces ``MIN_WORK`` if the first search has found a violation."""
+MAX_STATES_WITH_VIOLATION = 10_000
+"""A search of this size ends as soon as it has a counterexample."""
+
+
+class FurtherSearches:
+    """Runs the further searches of a single check within the rest of its time.
+
+    Args:
+        first: the first search.
+        allowance: the allowance of the check.
+        began: when its time limit began, by ``time.monotonic()``.
+    """
+
+    def __init__(self, first: Decision[Explored], allowance: Allowance, began: float) -> None:
+        has_violation = any(verdict.outcome is Outcome.VIOLATED for verdict in first.verdicts)
+        least = WORK_AFTER_VIOLATION if has_violation else MIN_WORK
+        self._max_work = max(least, WORK_FACTOR * first.search.statistics.work)
+        self._allowance, self._began = allowance, began
+
+    def decide(self, check: Check) -> Decision[Explored]:
+        """Search a check until its promises are decided. If the audit does not finish, none of them holds."""
+        outer = self._allowance
+
+        def reason_to_stop(statistics: Statistics) -> StopReason | None:
+            return (
+                StopReason.MAX_WORK if statistics.work >= self._max_work else outer.reason_to_stop(statistics)
+            )
+
+        allowance = evolve(
+            outer,
+            max_work=min(outer.max_work, self._max_work),
+            spent_seconds=time.monotonic() - self._began,
+            max_states_with_violation=min(outer.max_states_with_violation, MAX_STATES_WITH_VIOLATION),
+            reason_to_stop=reason_to_stop,
+            is_one_of_many=True,
+        )
+        check = evolve(check, spill=None, stop_when_decided=True)
+        decision = decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.SMALL)
+        return (
+            decision if decision.audit.is_finished else decision.with_verdicts(_unaudited(decision.verdicts))
+        )
+
+
+def search_briefly(check: Check, max_work: float) -> Decision[Explored]:
+    """Search a check whose passes are not reported."""
+    allowance = Allowance(max_work, reason_to_stop=stopping_at_work(max_work), is_one_of_many=True)
+    return decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.NONE)
+
+
+def _unaudited(verdicts: Iterable[Verdict]) -> list[Verdict]:
+    return [
+        Verdict(one.property, Outcome.UNKNOWN, undecided_by=UndecidedBy.LIMIT)
+        if one.outcome is Outcome.HOLDS
+        else one
+        for one in verdicts
+    ]
