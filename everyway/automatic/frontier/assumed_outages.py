@@ -8,7 +8,7 @@ cells of partitions and cuts without these effects. Losses and suspicions then o
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import Executor
 
 from attrs import evolve
@@ -20,6 +20,16 @@ from everyway.language.transition_system import fault_assumptions
 from .climb import Climb
 from .frontier import Ending
 from .knowledge.bugs import excused_outages
+from .knowledge.evidence import Evidence
+
+
+def by_outage_effects(evidence: Evidence, names: Iterable[str]) -> dict[frozenset[str], set[str]]:
+    """Group some promises by the effects of an outage on which they assume no limit."""
+    by_effects: dict[frozenset[str], set[str]] = defaultdict(set)
+    for name in names:
+        assumptions = [one for one in fault_assumptions(evidence.check.system) if one.applies_to(name)]
+        by_effects[OUTAGE_EFFECTS - {kind for one in assumptions for kind, _ in one.at_most}].add(name)
+    return by_effects
 
 
 def search_within_assumptions(
@@ -32,12 +42,12 @@ def search_within_assumptions(
 ) -> None:
     """Fill ``first.within_assumptions`` for the promises that have come to need it; see ``search_with_repairs``."""
     evidence = first.evidence
-    by_effects: dict[frozenset[str], set[str]] = defaultdict(set)
-    for name in evidence.properties:
-        if name not in first.within_assumptions and excused_outages(evidence, name):
-            assumptions = [one for one in fault_assumptions(evidence.check.system) if one.applies_to(name)]
-            by_effects[OUTAGE_EFFECTS - {kind for one in assumptions for kind, _ in one.at_most}].add(name)
-    for effects, names in by_effects.items():
+    excused = [
+        one
+        for one in evidence.properties
+        if one not in first.within_assumptions and excused_outages(evidence, one)
+    ]
+    for effects, names in by_outage_effects(evidence, excused).items():
         others = frozenset(evidence.properties.keys() - names)
         second = Climb(
             evidence.model,

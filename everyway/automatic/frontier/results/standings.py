@@ -336,7 +336,7 @@ def with_repairs(climb: Climb, standing: Standing) -> Standing:
         ]
         if has_dead_node and restarted:
             smallest = min(restarted, key=lambda config: (_distance(evidence, config), config))
-            return evolve(standing, despite_repairs=_break(evidence, prop, smallest))
+            return evolve(standing, despite_repairs=break_at(evidence, prop, smallest))
     return standing
 
 
@@ -356,7 +356,7 @@ def _allows_other_faults(evidence: Evidence, name: str, needed: Combination) -> 
 
 def breaks_of(climb: Climb, prop: Property) -> tuple[Break, ...]:
     """Return the minimal violations of a promise, each with the single check that reproduces it."""
-    return in_order(_break(climb.evidence, prop, config) for config in minimal_violations(climb, prop))
+    return in_order(break_at(climb.evidence, prop, config) for config in minimal_violations(climb, prop))
 
 
 def in_order(breaks: Iterable[Break]) -> tuple[Break, ...]:
@@ -392,7 +392,8 @@ def _distance(evidence: Evidence, config: Configuration) -> int:
     return sum(abs(level - axis.usual) for level, axis in zip(config, evidence.axes, strict=True))
 
 
-def _break(evidence: Evidence, prop: Property, config: Configuration) -> Break:
+def break_at(evidence: Evidence, prop: Property, config: Configuration) -> Break:
+    """Return the violation of a promise in a configuration, with the single check that reproduces it."""
     needed, violation = needed_by_run(evidence, prop.name, config)
     check, verdict = _as_single_check(evidence, needed, violation)
     verdict = evolve(verdict, why=evidence.remarks.get((prop.name, config), ""))
