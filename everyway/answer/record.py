@@ -18,6 +18,7 @@ from everyway.invariants.machinery.property import PropertyKind
 from everyway.support.printable import printable
 
 if TYPE_CHECKING:
+    from everyway.automatic.frontier.frontier import Frontier
     from everyway.explorer.engines.distance import ViolationDistances
 
 MAX_STAGE_SECONDS = 60.0
@@ -60,6 +61,8 @@ class CheckRecord:
     """When the check began, by ``time.monotonic()``."""
     is_trial: bool = field(default=False, kw_only=True)
     """Whether the check has chosen its own bound, because of ``growth``, and has found a failure within it."""
+    under_single_faults: Frontier | None = field(default=None, kw_only=True, eq=False, repr=False)
+    """If an assertion or a command has named no fault budget: the search of single faults that its verdicts include."""
     _created: float = field(factory=time.monotonic, init=False, eq=False, repr=False)
     cases: dict[int, Any] = field(factory=dict, init=False, eq=False, repr=False)
     """The cache of ``case_in``, by the identity of the verdict."""

@@ -1,0 +1,102 @@
+"""Tries single faults for an assertion or a command that names no fault budget. Only a budget of 0 means "none"."""
+
+import math
+import time
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any
+
+from attrs import evolve
+
+from everyway.answer.case import case_of
+from everyway.automatic.frontier.frontier import Ending, counted_faults
+from everyway.explorer import Check, Outcome, Statistics, Verdict
+from everyway.explorer.check import Properties
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.mistakes.timer_order import order_in_run
+from everyway.explorer.verdict import UndecidedBy
+from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.finding import assumption
+from everyway.language.transition_system import model_of
+from everyway.support.naming import enumerated
+
+from .frontier import ClimbOptions, single_fault_checks, single_faults
+from .report import Report
+
+if TYPE_CHECKING:
+    from everyway.automatic.frontier.frontier import Break, Frontier, Standing
+
+
+def with_single_faults(report: Report, properties: Properties, options: Mapping[str, Any]) -> Report:
+    """Return a pass without faults as it stands under each single fault that the model does not assume away.
+
+    ``properties`` and ``options`` are the arguments of its check. Any other report is returned as it is.
+    """
+    check = report.check
+    goals = [prop.name for prop in check.properties if prop.kind is PropertyKind.POSSIBLE]
+    if len(goals) == len(check.properties) or any(
+        one.outcome is not Outcome.HOLDS for one in report.verdicts
+    ):
+        return report
+    seconds_left = (check.limits.max_seconds or math.inf) - (time.monotonic() - report.began)
+    found = single_faults(
+        model_of(check.system),
+        properties,
+        max(seconds_left, 1e-3),
+        excluded=goals,
+        **_shared_options(check, options),
+    )
+    if runs := found.mistakes or [one.unconfirmed for one in found.standings if one.unconfirmed and not one]:
+        return _report_of_run(report, found, runs[0])
+    reasons = {one.property.name: _why_undecided(found, one) for one in found.standings if not one}
+    verdicts = [one for one in report.verdicts if one.property.name not in reasons]
+    verdicts += (
+        Verdict(found[name].property, Outcome.UNKNOWN, why=why, undecided_by=UndecidedBy.FINDING)
+        for name, why in reasons.items()
+    )
+    one_at_a_time = assumption("single-faults") if found.occurring else None
+    return evolve(
+        report,
+        check=evolve(check, omits_faults=False),
+        verdicts=tuple(verdicts),
+        findings=tuple(dict.fromkeys(filter(None, [one_at_a_time, *report.assumptions, *found.findings]))),
+        stopped_by=StopReason.INTERRUPT if found.is_interrupted else report.stopped_by,
+        under_single_faults=found,
+    )
+
+
+def checks_with_one_fault(
+    check: Check, properties: Properties, options: Mapping[str, Any]
+) -> Iterator[Check]:
+    """Yield a check again for each single fault, with the promises that must survive it."""
+    for one in single_fault_checks(model_of(check.system), properties, **_shared_options(check, options)):
+        names = {prop.name for prop in one.properties if prop.kind is not PropertyKind.POSSIBLE}
+        if promises := [prop for prop in check.properties if prop.name in names]:
+            yield evolve(check, system=one.system, timing=one.timing, properties=promises)
+
+
+def _shared_options(check: Check, options: Mapping[str, Any]) -> Any:
+    names = ClimbOptions.__annotations__.keys() - {"variant"}
+    return {name: options[name] for name in names & options.keys()} | {"memory": check.limits.max_memory}
+
+
+def _report_of_run(first: Report, found: Frontier, run: Break) -> Report:
+    record = case_of(run).record
+    return Report(
+        evolve(record.check, limits=first.check.limits),
+        record.verdicts,
+        Statistics(states=found.states),
+        is_complete=False,
+        stopped_by=record.stopped_by,
+        findings=tuple(order_in_run(record.system, run.verdict)),
+        began=first.began,
+    )
+
+
+def _why_undecided(found: Frontier, standing: Standing) -> str:
+    if why := standing.why or standing.boundary_note:
+        return why
+    kinds = [kind for kind, names in found.open_cells.items() if standing.property.name in names]
+    faults = enumerated([counted_faults(1, kind) for kind in kinds], "or") if kinds else "one fault"
+    limit = "the time was up" if found.ended_by is Ending.MAX_SECONDS else "the search did not finish"
+    reason = next((found.undecided_reasons[kind] for kind in kinds if kind in found.undecided_reasons), limit)
+    return f"holds without faults, but not decided with {faults}: {reason}. Name the faults, or --crashes 0 for none"
