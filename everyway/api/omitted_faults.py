@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from everyway.answer.case import case_of
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.frontier import Ending, counted_faults
 from everyway.explorer import Check, Outcome, Statistics, Verdict
 from everyway.explorer.check import Properties
@@ -19,17 +20,23 @@ from everyway.language.finding import assumption
 from everyway.language.transition_system import model_of
 from everyway.support.naming import enumerated
 
-from .frontier import ClimbOptions, single_fault_checks, single_faults
+from .frontier import ClimbOptions, climb, single_fault_checks, single_faults
 from .report import Report
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 
+SEARCH_SHARE = 0.9
+"""The share of the time limit for all searches. The rest is for the report."""
 
-def with_single_faults(report: Report, properties: Properties, options: Mapping[str, Any]) -> Report:
+
+def with_single_faults(
+    report: Report, properties: Properties, options: Mapping[str, Any], *, is_command: bool = False
+) -> Report:
     """Return a pass without faults as it stands under each single fault that the model does not assume away.
 
     ``properties`` and ``options`` are the arguments of its check. Any other report is returned as it is.
+    A command goes on to larger budgets and sizes, so that a limit never turns the result of plain ``check`` green.
     """
     check = report.check
     goals = [prop.name for prop in check.properties if prop.kind is PropertyKind.POSSIBLE]
@@ -37,17 +44,18 @@ def with_single_faults(report: Report, properties: Properties, options: Mapping[
         one.outcome is not Outcome.HOLDS for one in report.verdicts
     ):
         return report
-    seconds_left = (check.limits.max_seconds or math.inf) - (time.monotonic() - report.began)
-    found = single_faults(
-        model_of(check.system),
-        properties,
-        max(seconds_left, 1e-3),
-        excluded=goals,
-        **_shared_options(check, options),
-    )
-    if runs := found.mistakes or [one.unconfirmed for one in found.standings if one.unconfirmed and not one]:
+    seconds_left = SEARCH_SHARE * (check.limits.max_seconds or math.inf) - (time.monotonic() - report.began)
+    model, within, shared = model_of(check.system), max(seconds_left, 1e-3), _shared_options(check, options)
+    if is_command:
+        found = climb(
+            model, properties, within=within, max_work=DEFAULT_WORK, stop_at_bug=True, workers=1, **shared
+        )
+    else:
+        found = single_faults(model, properties, within, excluded=goals, **shared)
+    failed = [one for one in found.standings if one.outcome is not Outcome.HOLDS]
+    if runs := found.mistakes or [one.unconfirmed for one in failed if one.unconfirmed]:
         return _report_of_run(report, found, runs[0])
-    reasons = {one.property.name: _why_undecided(found, one) for one in found.standings if not one}
+    reasons = {one.property.name: _why_undecided(found, one) for one in failed}
     verdicts = [one for one in report.verdicts if one.property.name not in reasons]
     verdicts += (
         Verdict(found[name].property, Outcome.UNKNOWN, why=why, undecided_by=UndecidedBy.FINDING)

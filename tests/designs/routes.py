@@ -1,20 +1,48 @@
 """The ways to ask for a verdict. Each returns the outcome, and the text that a user would see."""
 
 import importlib
+import multiprocessing
 import os
 import runpy
 import sys
 import tempfile
 import warnings
+from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from designs.projects import module_name
+from designs.design import DESIGNS
+from designs.projects import module_name, save_project
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
+PRELOADED = [
+    "psutil",
+    "pytest",
+    "sqlite3",
+    "scipy.sparse.csgraph",
+    "typer.testing",
+    "everyway.testing",
+    "everyway.cli.commands.check",
+    "everyway.cli.automatic_search",
+    "everyway.cli.program",
+    "everyway.cli.single_check",
+    "everyway.json_report",
+    "everyway.reports.brief_json",
+    "everyway.answer.explanation",
+    "everyway.api.frontier",
+    "everyway.api.simulate",
+    "everyway.answer.traces",
+    "everyway.counterexamples.conditions.promise_coverage",
+    "everyway.automatic.frontier.climb",
+    "everyway.explorer.mistakes.slips.detection",
+    "everyway.explorer.engines.tables.search",
+    "everyway.explorer.engines.reduction.search",
+    "everyway.counterexamples.replaying.replay",
+    "everyway.counterexamples.terminal",
+]
 OUTCOMES = {0: "holds", 1: "violated", 2: "refused", 3: "undecided"}
 MAX_WORK = 1
 """The work budget of the automatic search, which covers the faults of each design."""
@@ -65,6 +93,10 @@ def _run(*words):
 
 def check_once(project, *options):
     return _run("check", _model(project), *_promise_options(project), *_fault_options(project), *options)
+
+
+def check_without_budget(project, *options):
+    return _run("check", _model(project), *_promise_options(project), *options)
 
 
 def check_automatically(processes, project, *switches):
@@ -147,4 +179,16 @@ def ask(project, route, times=1, options=()):
     if route in PYTHON_ROUTES:
         sys.path.insert(0, str(project.folder))
     warnings.simplefilter("ignore")
-    return [ROUTES[route](project, *options) for _ in range(times)]
+    routes = ROUTES | {"without_budget": check_without_budget}
+    return [routes[route](project, *options) for _ in range(times)]
+
+
+def answers_in_new_process(case, folder, *options, design=None):
+    if "forkserver" in multiprocessing.get_all_start_methods():
+        context = multiprocessing.get_context("forkserver")
+        context.set_forkserver_preload(PRELOADED)
+    else:
+        context = multiprocessing.get_context("spawn")
+    project = save_project(folder, design or DESIGNS[case.design], case)
+    with ProcessPoolExecutor(1, context) as pool:
+        return pool.submit(ask, project, case.route, case.times, options).result()

@@ -37,8 +37,9 @@ class Store(Node):
 @frozen
 class Shard(Node):
     state: str = durable("prepared")
+    store: str = "store"
 
-    @timeout
+    @timeout(awaiting="store")
     def look_up(self):
         if self.state == "prepared":
             return self.send("store", Lookup())
