@@ -48,6 +48,34 @@ def _frozen_heap(request):
     gc.unfreeze()
 
 
+ENGINE_FOLDERS = ("counterexamples", "executors", "explorer", "invariants", "language", "oracle")
+"""The tests in these folders run below the rules for whole designs, as do the modules with the mark ``partial_models``."""
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _below_the_rules(request):
+    """Lets a model that is partial on purpose test one search. ``tests/designs`` tests the rules that this turns off."""
+    folder = request.path.relative_to(request.config.rootpath).parts[1]
+    if folder not in ENGINE_FOLDERS and not request.node.get_closest_marker("partial_models"):
+        yield
+        return
+    from everyway.language.finding_kinds import KINDS
+
+    with pytest.MonkeyPatch.context() as patch:
+        conclusion = "everyway.explorer.conclusion"
+        patch.setattr(f"{conclusion}.rules.with_dead_parts", lambda check, promises, findings: findings)
+        patch.setattr(f"{conclusion}.rules.empty_promises", lambda *_: ())
+        patch.setattr(f"{conclusion}.slow_choices.required_choices", lambda _: frozenset())
+        for code in (
+            "message-without-handler",
+            "promise-never-used",
+            "fault-not-tried",
+            "timeout-despite-messages",
+        ):
+            patch.setitem(KINDS, code, KINDS[code]._replace(withholds_pass=False))
+        yield
+
+
 # As in the command line: BLAS is hardly used, and each process would start its threads.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 # Many live tests use sets or ids, after which the audit would spend seconds on new interpreters.

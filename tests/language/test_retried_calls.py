@@ -66,7 +66,7 @@ def writes_stay(world):
 
 @always
 def is_small(world):
-    return len(world.in_flight()) <= 3
+    return len(world.in_flight()) <= 5
 
 
 def codes(report):
@@ -88,10 +88,10 @@ def test_one_copy_withholds_the_retry_and_says_so(engine):
 
 @engines
 @pytest.mark.parametrize("options", [{"premature": "any"}, {"timeouts": "early"}])
-def test_unlimited_retries_leave_one_abandoned_request_of_each_kind(options, engine):
+def test_unlimited_retries_leave_two_abandoned_requests_of_each_kind(options, engine):
     report = check(Writes(), is_small, engine=engine, **options)
     assert (report.outcome, codes(report)) == (Outcome.HOLDS, ["requests-merged"])
-    assert report.statistics.states == 7 + 16 + 6  # with no, one and two acknowledged writes
+    assert report.statistics.states == 61
 
 
 class Alternating(Client):
@@ -136,7 +136,7 @@ def test_a_count_that_only_stale_requests_let_grow_is_named():
 def test_a_deadlock_that_was_stored_without_the_retry_does_not_count_as_fixed():
     ends = no_deadlock(lambda world: world["client"].acknowledged == 2)
     stored, present = (check(Writes(), ends, crashes=1, copies=copies).verdicts[0] for copies in (1, None))
-    assert (stored.length, present.length) == (2, 3)
+    assert (stored.length, present.length) == (2, 4)
     schedule = [spell(visit.action) for visit in stored.path[1:]]
     replay = replay_schedule(Check.of(Writes(), ends, crashes=1), schedule, None)
     assert (replay.violation, replay.followed, replay.is_conclusive) == (None, 2, False)

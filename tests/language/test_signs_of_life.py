@@ -141,7 +141,8 @@ def test_the_report_says_why_it_fires_whatever_the_verdict(engine, promise):
     assert [finding.text for finding in check(Office("send"), promise, engine=engine).assumptions] == [
         POLL_WITHHELD.text,
         "follower: timeout take_over fires although beat from leader keeps arriving: a mere reply is no sign of life; "
-        "begin the step with self.stay(), as in self.stay().send(...), if it should reset the timeout",
+        "begin the step with self.stay(), as in self.stay().send(...), if it should reset the timeout; "
+        'otherwise give the timer awaiting="id"',
     ]
 
 

@@ -38,8 +38,10 @@ def pending_choices(
     for choice, after in changing_steps(system, without_due(world)):
         if choice.kind is Kind.CHOICE and choice.node is not None and choice.node not in system.clocked:
             for timeout in timeouts:
-                is_named = choice.node in timeout.awaited and world.can_reach(choice.node, timeout.state.id)
-                yield choice.handler, is_named or _restarts(system, choice, after, timeout)
+                yield (
+                    choice.handler,
+                    choice.node in timeout.awaited or _restarts(system, choice, after, timeout),
+                )
 
 
 def choices_pending_at(system: SystemDefinition, world: World, action: Action) -> list[tuple[str, bool]]:
