@@ -47,7 +47,7 @@ _RECORDS = frozenset(
 """Library classes, as (module, name), whose attributes hold user data and no caches."""
 _CODE = (FunctionType, type, ModuleType, staticmethod, classmethod, property, CachedFunction)
 _WITH_BUILTIN_PARTS = (
-    *(dict, MappingProxyType, list, tuple, set, frozenset, deque, ContextVar),
+    *(dict, frozendict, MappingProxyType, list, tuple, set, frozenset, deque, ContextVar),
     *(functools.partial, functools.partialmethod, MethodType, BuiltinFunctionType, MethodWrapperType),
 )
 
@@ -77,7 +77,7 @@ def parts_of(value: Any, is_model_type: IsModelType) -> list[Any] | None:
 def _builtin_parts(value: Any) -> list[Any] | None:
     """Return what an object of a built-in class, or of a subclass, holds outside of its attributes."""
     kind = type(value)
-    if issubclass(kind, (dict, MappingProxyType)):
+    if issubclass(kind, (dict, frozendict, MappingProxyType)):
         items = dict.items(value) if issubclass(kind, dict) else value.items()
         parts = [part for item in items for part in item]
         return [*parts, value.default_factory] if issubclass(kind, defaultdict) else parts

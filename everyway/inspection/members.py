@@ -71,6 +71,8 @@ def _direct_members(value: Any) -> Iterable[tuple[object, object]]:
         return [(name, member) for name, member in declared.items() if not _is_library_descriptor(member)]
     if issubclass(kind, dict):
         return dict.items(value)
+    if issubclass(kind, frozendict):
+        return frozendict.items(value)
     if kind in (list, tuple, deque):
         return enumerate(value)
     if kind is set:
@@ -88,5 +90,5 @@ def _direct_members(value: Any) -> Iterable[tuple[object, object]]:
         (name, member)
         for name, member in own.items()
         if not name.startswith("_")
-        and (issubclass(type(member), dict) or type(declared.get(name)) is FunctionType)
+        and (issubclass(type(member), (dict, frozendict)) or type(declared.get(name)) is FunctionType)
     ]

@@ -47,7 +47,7 @@ def _refers_to_promises(value: object, model: object, seen: set[FunctionType]) -
     if not isinstance(value, FunctionType):
         value = inspect.getattr_static(value, "__wrapped__", value)  # as with functools.cache
     if not isinstance(value, FunctionType):
-        return isinstance(value, Property | list | tuple | set | dict) and _has_promises(value)
+        return isinstance(value, Property | list | tuple | set | dict | frozendict) and _has_promises(value)
     if owner_of(value.__globals__) is not Owner.USER:
         return str(value.__module__).startswith("everyway.invariants")
     if value in seen:

@@ -22,7 +22,7 @@ def freeze(value: Any) -> Any:
     """Return a hashable form of a value: lists become tuples, and sets and dicts are frozen."""
     if isinstance(value, list) or type(value) is tuple:
         return tuple(map(freeze, value))
-    if isinstance(value, dict):
+    if isinstance(value, dict | frozendict):
         return FrozenDict({key: freeze(item) for key, item in value.items()})
     return frozenset(value) if isinstance(value, set) else value
 

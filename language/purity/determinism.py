@@ -162,6 +162,8 @@ def rebuild(value: Any) -> Any:
         return tuple([item if type(item) in _LEAF_TYPES else rebuild(item) for item in value])
     if kind is frozenset:
         return reordered(value)
+    if kind is frozendict:
+        return frozendict({key: rebuild(item) for key, item in value.items()})
     if kind in _LEAF_TYPES or (fields := _fields_to_rebuild(kind)) is None:
         return value
     values = {}

@@ -187,3 +187,13 @@ def test_the_keys_of_a_mapping_are_compared_exactly():
 def test_a_search_that_release_0_11_stored_starts_again():
     asked = Check.of(read(TakesFirst()), no_stale_read)
     assert any("frozendict" in one.reason for one in corrections_since(9, asked.system, asked.properties))
+
+
+class Box:
+    def __init__(self):
+        self.items = []
+
+
+def test_an_object_that_can_change_is_refused_inside_a_frozendict():
+    with pytest.raises(ModelError, match="holds a Box, which is compared by identity"):
+        check(read(Client(result=frozendict(box=Box()))), no_stale_read)

@@ -206,6 +206,7 @@ strategy = enter
     [
         (UserDict(), lambda kept, name: kept.setdefault("owner", name)),
         (UserList(), UserList.append),
+        (frozendict(owners=set()), lambda kept, name: kept["owners"].add(name)),
         (ChainMap(), lambda kept, name: kept.setdefault("owner", name)),
         (queue.Queue(), lambda kept, name: kept.put(name)),
         (array.array("b"), lambda kept, name: kept.append(1)),
@@ -252,6 +253,7 @@ def chain(length):
         (namedtuple("Point", "x y")(1, 2), lambda kept: kept._replace(x=2)),
         (functools.cache(lambda: [Holder()]), lambda kept: kept()),
         (random.Random, lambda kept: kept(1).random()),
+        (frozendict(A=(1, 2)), lambda kept: kept["A"]),
         (Key(), lambda kept: kept in {Key()}),
         (logging.getLogger("model"), lambda kept: [kept.debug("asked")]),
         (Path("a") / "b", str),

@@ -177,6 +177,6 @@ def _is_safe(value: Any, makes_calls: bool, callers: tuple[Any, ...]) -> bool:
         return False
     if kind is tuple or (kind in (list, set) and not makes_calls):
         return all(_is_safe(item, makes_calls, callers) for item in value)
-    if kind is dict and not makes_calls:
+    if kind is frozendict or (kind is dict and not makes_calls):
         return all(_is_safe(item, makes_calls, callers) for item in value.values())
     return kind.__hash__ not in (None, object.__hash__)  # compared by value, like everything in a state
