@@ -9,6 +9,7 @@ Each of these ideas has one owner:
 - The file and line of an error, for the ``place`` of an ``EverywayError``: ``places.py``.
 - Whether code is the user's: ``ownership.py``, which decides by the location of the file.
 - What a function refers to or imports, and what an object holds: ``references.py`` and ``attributes.py``.
+- Whether the user's files mention a name: ``mentions.py``.
 - Annotations without aliases: ``type_hints.py``.
 - The subclasses of a class: ``classes.py``.
 - The members of a class that attrs would drop: ``name_clashes.py``.

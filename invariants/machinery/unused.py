@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import symtable
 import sys
 from collections.abc import Iterator, Sequence
@@ -12,6 +11,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from everyway.inspection.contents import parts_of
+from everyway.inspection.mentions import is_used_elsewhere, names_mentioned, names_selected_in
 from everyway.inspection.module_versions import is_users
 from everyway.inspection.source import current_source
 from everyway.language.declaration import call_declaration
@@ -21,15 +22,18 @@ from everyway.support.errors import EverywayError
 
 from .property import Property
 
-_TEST_FILES = ("test_*.py", "*_test.py", "tests/**/*.py", "../tests/**/*.py")
-"""Where tests of a model are looked for, relative to its folder."""
+UNUSED_PROMISE = "promise-never-used"
+"""The code of the notice. It does not apply to a check whose caller has selected the promises."""
+_REFLECTION = frozenset({"globals", "getmembers"})
+"""With these functions, any protocol of a file may list a promise without naming it."""
 
 
 def unused_promises(system: TransitionSystem, checked: Sequence[Property] = ()) -> tuple[Finding, ...]:
     """Return a notice for each promise that is defined in a model's module but never referred to.
 
     A promise is used if the model lists it, if it is being checked, or if its name is read: in its own file (by a
-    variant, another protocol or a formula), or in a module or a test that imports that file.
+    variant, another protocol or a formula), or in a module or a test that imports that file. One that a decorator
+    has put in a global collection is used too.
 
     Args:
         system: a ``System``, a ``Shared`` model or a plain transition system.
@@ -41,12 +45,12 @@ def unused_promises(system: TransitionSystem, checked: Sequence[Property] = ()) 
         file = module.__file__ or ""
         for name, promise in _unreferenced(module):
             is_asked = any(promise.name == other.name for other in (*checked, *_listed(model)))
-            if not is_asked and not _is_used_elsewhere(module, name):
+            if not is_asked and not is_used_elsewhere(name, file):
                 text = (
                     f"{Path(file).name} defines the promise '{promise.name}', but nothing uses it, so it was not "
-                    f"checked: add {name} to promises()"
+                    f"checked: add {name} to promises(), or to extra_promises() to check it only with -p"
                 )
-                found.append(Finding("promise-never-used", text, rests_on=Basis.SOURCE, subject=promise.name))
+                found.append(Finding(UNUSED_PROMISE, text, rests_on=Basis.SOURCE, subject=promise.name))
     return tuple(found)
 
 
@@ -84,9 +88,20 @@ def _unreferenced(module: ModuleType) -> Iterator[tuple[str, Property]]:
     source = current_source(module.__file__ or "").text
     if (unread := _unread_globals(source)) is None:
         return
-    yield from ((name, promise) for name, promise in at_top.items() if name in unread)
-    mentioned = _names_in(source) if in_classes else set()
-    yield from ((name, promise) for name, promise in in_classes.items() if source and name not in mentioned)
+    found = [(name, promise) for name, promise in at_top.items() if name in unread]
+    found += [pair for pair in in_classes.items() if source and pair[0] not in names_mentioned(source)]
+    if found and _REFLECTION.isdisjoint(names_mentioned(source)):
+        selected = names_selected_in(source)
+        yield from (
+            (name, one) for name, one in found if name not in selected and not _is_collected(one, module)
+        )
+
+
+def _is_collected(promise: Property, module: ModuleType) -> bool:
+    """Return whether a global collection of a module holds a promise."""
+    collections = [one for key, one in vars(module).items() if not key.startswith("__")]
+    items = [item for one in collections for item in parts_of(one, lambda _: False) or ()]
+    return any(item is promise for item in items)
 
 
 @lru_cache(maxsize=32)
@@ -107,33 +122,3 @@ def _globals_read(table: symtable.SymbolTable) -> Iterator[str]:
             yield symbol.get_name()
     for child in table.get_children():
         yield from _globals_read(child)
-
-
-def _is_used_elsewhere(module: ModuleType, name: str) -> bool:
-    """Return whether a loaded module of the user, or a test near the model, mentions both the module and the name."""
-    path = Path(module.__file__ or "").resolve()
-    module_name = path.parent.name if path.stem == "__init__" else path.stem
-    files = {Path(other.__file__ or "") for other in list(sys.modules.values()) if is_users(other)}
-    files.update(file for pattern in _TEST_FILES for file in path.parent.glob(pattern))
-    for file in files:
-        with suppress(OSError, SyntaxError, ValueError):
-            source = file.read_bytes()
-            if (
-                name.encode() in source
-                and file.resolve() != path
-                and {module_name, name} <= _names_in(source)
-            ):
-                return True
-    return False
-
-
-def _names_in(source: str | bytes) -> set[str]:
-    """Return the names that a file reads or imports, including attributes and parts of module names."""
-    names: set[str] = set()
-    for node in ast.walk(ast.parse(source)):
-        match node:
-            case ast.Name(name, ast.Load()) | ast.Attribute(_, name, ast.Load()):
-                names.add(name)
-            case ast.alias(dotted) | ast.ImportFrom(str(dotted)):
-                names.update(dotted.split("."))
-    return names

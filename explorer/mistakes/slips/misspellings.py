@@ -12,8 +12,8 @@ from collections.abc import Collection, Iterable, Iterator
 
 import attrs
 
-from everyway.inspection.ownership import Owner, namespace_of, owner_of_class
-from everyway.inspection.source import current_source
+from everyway.inspection.mentions import is_attribute_used
+from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language.action import Action
 from everyway.language.finding import Basis, Finding
 from everyway.language.handler import handlers_of
@@ -80,11 +80,11 @@ def misspelt_attributes(system: TransitionSystem) -> Iterator[tuple[type, str, s
     for base, known in bases.items():
         used = set(attrs.fields_dict(base)) if attrs.has(base) else set()
         used |= inherited_action_names(base) if issubclass(base, Shared) else set()
+        used |= {handler.name for handler in handlers_of(base)} if issubclass(base, Node) else set()
         for name in vars(base):
-            if name not in used and not name.startswith("_") and (meant := _near_miss(name, known)):
-                sources = (current_source(namespace_of(one).get("__file__") or "").text for one in bases)
-                if meant not in vars(base) and not any(re.search(rf"[.'\"]{name}\b", one) for one in sources):
-                    yield base, name, meant
+            meant = "" if name in used or name.startswith("_") else _near_miss(name, known)
+            if meant and meant not in vars(base) and not is_attribute_used(name, bases):
+                yield base, name, meant
 
 
 def misspelt_name(field: str, owners: Iterable[type], written: ast.expr, system: TransitionSystem) -> str:

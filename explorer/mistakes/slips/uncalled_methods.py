@@ -10,6 +10,8 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any
 
+from everyway.inspection.classes import with_subclasses
+from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.inspection.source import definition_of, methods_of
 from everyway.language.finding import Basis, Finding
 from everyway.language.handler import handlers_of
@@ -81,6 +83,10 @@ def _function_at(attribute: ast.Attribute, arguments: Mapping[str, Any]) -> Func
                 owner = getattr(arguments[name], field, None)
         case _:
             return None
-    found = inspect.getattr_static(owner if isinstance(owner, type) else type(owner), attribute.attr, None)
+    cls = owner if isinstance(owner, type) else type(owner)
+    relatives = (*cls.__mro__, *(with_subclasses(cls) if owner_of_class(cls) is Owner.USER else ()))
+    if any(vars(one).get(attribute.attr, ...) is None for one in relatives):
+        return None  # an optional hook
+    found = inspect.getattr_static(cls, attribute.attr, None)
     found = found.__func__ if isinstance(found, (staticmethod, classmethod)) else found
     return found if isinstance(found, FunctionType) else None

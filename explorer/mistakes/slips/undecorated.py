@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import dis
-import re
 from collections.abc import Iterable, Iterator
 from types import FunctionType
 
+from everyway.inspection.mentions import is_attribute_used
 from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.inspection.places import definition_place
 from everyway.inspection.references import names_in
-from everyway.inspection.source import current_source
 from everyway.language.finding import Basis, Finding
 from everyway.language.handler import handlers_of
 from everyway.language.purity.model_code import ModelCode
@@ -40,10 +39,11 @@ def undecorated_handlers(system: TransitionSystem) -> Iterator[Finding]:
         return
     decorators = "@action" if isinstance(system, Shared) else "@choice, @on(...) or @timeout"
     for method, name in methods.items():
-        if name not in mentioned and not _is_used_in_file(method, name):
+        if name not in mentioned and not is_attribute_used(name, [method]):
             yield Finding(
                 "handler-without-decorator",
-                f"{definition_place(method)}: {name} builds a step, but never runs. Decorate it with {decorators}",
+                f"{definition_place(method)}: {name} builds a step, but never runs. Decorate it with {decorators}, "
+                f"or delete it",
                 rests_on=Basis.SOURCE,
             )
 
@@ -69,9 +69,3 @@ def _builds_step(method: FunctionType) -> bool:
     if "now" not in code.co_varnames[: code.co_argcount]:
         return False
     return any(operation.opname in ("STORE_ATTR", "STORE_SUBSCR") for operation in dis.get_instructions(code))
-
-
-def _is_used_in_file(method: FunctionType, name: str) -> bool:
-    """Return whether a variant calls a method, or a table or an alias refers to it."""
-    source = current_source(method.__code__.co_filename).text
-    return re.search(rf"(\.|[=:(] ?){name}\b", source) is not None

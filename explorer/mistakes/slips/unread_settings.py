@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import ast
 import inspect
-import linecache
-from collections.abc import Collection, Iterator
-from contextlib import suppress
+from collections.abc import Collection, Iterator, Mapping
 from types import MemberDescriptorType
 
 from everyway.explorer.control.limits import Limits
-from everyway.inspection.ownership import Owner, namespace_of, owner_of_class
+from everyway.inspection.mentions import is_attribute_used
+from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language import Budget, Fairness, Faults, Network, Observer, Shared, System, Timeouts, Timing
 from everyway.language.assumption import Assumption
 from everyway.language.faults import FAULTS
@@ -66,7 +64,7 @@ def _unread(owner: object, skipped: Collection[str], also_read_by: type = object
     own_classes = _users_classes(type(owner))
     for name in dict.fromkeys(name for cls in own_classes for name in vars(cls)):
         advice = "" if name in skipped or name.startswith("__") else _advice(owner, name)
-        if advice and not any(_is_read(name, cls) for cls in (*own_classes, *_users_classes(also_read_by))):
+        if advice and not is_attribute_used(name, [*own_classes, *_users_classes(also_read_by)]):
             place = f"{type(owner).__name__}.{name}"
             yield Finding(
                 "unread-setting",
@@ -86,28 +84,13 @@ def _advice(owner: object, name: str) -> str:
         return _ADVICE_BY_NAME[name]
     if isinstance(value, MemberDescriptorType):
         value = getattr(owner, name, None)
-    if name == "timing" and (isinstance(value, (str, dict)) or inspect.isfunction(value)):
+    if name == "timing" and (isinstance(value, (str, Mapping)) or inspect.isfunction(value)):
         return _ADVICE[Timing] if hasattr(owner, "declared_timing") else ""
-    items = (
-        value.values() if isinstance(value, dict) else value if isinstance(value, (tuple, list)) else [value]
-    )
+    if isinstance(value, (dict, frozendict)):
+        value = list(value.values())
+    items = value if isinstance(value, (tuple, list)) else [value]
     return next((advice for item in items for kind, advice in _ADVICE.items() if isinstance(item, kind)), "")
 
 
 def _parameter_names(protocol: Protocol) -> set[str]:
     return {parameter.name for parameter in protocol.parameters()}
-
-
-def _is_read(name: str, cls: type) -> bool:
-    """Return whether the file that defines a class reads a name, as an attribute or as a variable."""
-    with suppress(SyntaxError):
-        tree = ast.parse("".join(linecache.getlines(namespace_of(cls).get("__file__") or "")))
-        for node in ast.walk(tree):
-            match node:
-                case ast.Attribute(attr=found, ctx=ast.Load()) | ast.Name(id=found, ctx=ast.Load()) if (
-                    found == name
-                ):
-                    return True
-                case ast.Call(func=ast.Name("getattr"), args=[_, ast.Constant(text), *_]) if text == name:
-                    return True
-    return False
