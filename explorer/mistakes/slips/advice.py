@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Set, ValuesView
+import ast
+from collections.abc import Iterator, Mapping, Sequence, Set, ValuesView
 from enum import Enum
 from numbers import Number
+from pathlib import Path
+from textwrap import shorten
 from types import FunctionType, GeneratorType, MethodType, NoneType
 
-from everyway.invariants.machinery.property import Property
+from everyway.invariants.machinery.property import Property, claim_of
 from everyway.language.action import Action
 from everyway.language.message import Envelope, Message
 from everyway.language.node import Node
@@ -18,6 +21,7 @@ from everyway.language.world import World
 from .kinds import Kind, kind_of, look_alike
 from .operands import Operand
 
+MAX_SOURCE_CHARS = 80
 _NAMES: Mapping[type, str] = {
     NoneType: "None",
     str: "a string",
@@ -59,6 +63,13 @@ _ON_TRUTH: Mapping[Kind, str] = {
     type: "Write isinstance(value, cls)",
 }
 _COLLECTIONS = {tuple, list, Set, Mapping}
+
+
+def describe_slip(file: str, node: ast.expr | ast.pattern, problem: str, prop: Property | None) -> str:
+    """Return the text of the notice about a condition, which may be in a promise."""
+    owner = "" if prop is None else f", in the promise '{claim_of(prop)}'"
+    source = shorten(ast.unparse(node), MAX_SOURCE_CHARS)
+    return f"{Path(file).name}, line {node.lineno}{owner}: `{source}` {problem}"
 
 
 def describe_class(cls: type) -> str:
@@ -107,9 +118,7 @@ def advice_on_mismatch(left: Operand, right: Operand) -> str:
     ]
     if enums and not all(one.is_fixed for one in (left, right) if enums[0] in one.classes):
         others = [one for one in (*left.values, *right.values) if not isinstance(one, enums[0])]
-        member = next((one for one in enums[0] if any(look_alike(one, other) for other in others)), None)
-        example = f"{enums[0].__name__}.{(member if member is not None else next(iter(enums[0]))).name}"
-        return f"Write {example}" if member is not None else f"Compare with a member, such as {example}"
+        return advice_on_member(enums[0], others)
     if Message in kinds:
         return "Write isinstance(..., cls), or compare one of its fields"
     if kinds & _COLLECTIONS:
@@ -117,6 +126,13 @@ def advice_on_mismatch(left: Operand, right: Operand) -> str:
             return "Convert one side to the type of the other"
         return "Use len(...) for its size" if Number in kinds else "Use 'in' to look for an item"
     return "Compare values of one type"
+
+
+def advice_on_member(enum: type[Enum], others: Sequence[object]) -> str:
+    """Return which member of an enum to write instead of some other values."""
+    member = next((one for one in enum if any(look_alike(one, other) for other in others)), None)
+    example = f"{enum.__name__}.{(member if member is not None else next(iter(enum))).name}"
+    return f"Write {example}" if member is not None else f"Compare with a member, such as {example}"
 
 
 def advice_on_truth(operand: Operand) -> str:

@@ -170,7 +170,7 @@ class _Judge:
         parts: list[tuple[list[Any], ast.pattern]] = []
         match pattern:
             case ast.MatchValue(constant) if (value := resolve(constant)) is not UNRESOLVED:
-                return value_mismatch(operand, Operand([value], is_fixed=True), self._stored)
+                return value_mismatch(operand, Operand.constant(value), self._stored)
             case ast.MatchClass(named, _, names, patterns) if isinstance(cls := resolve(named), type):
                 if mismatch := class_mismatch(operand, [cls]):
                     return mismatch
@@ -183,7 +183,7 @@ class _Judge:
                 parts = [([row[at] for row in rows], inner) for at, inner in enumerate(patterns)]
         for values, inner in parts:
             if isinstance(inner, ast.MatchValue) and (value := resolve(inner.value)) is not UNRESOLVED:
-                constant_part = Operand([value], is_fixed=True)
+                constant_part = Operand.constant(value)
                 if mismatch := value_mismatch(Operand(values), constant_part, self._stored, is_part=True):
                     return mismatch
         return ""

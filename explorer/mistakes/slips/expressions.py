@@ -10,7 +10,7 @@ from numbers import Number
 from types import NoneType
 from typing import Any
 
-from .kinds import UNKNOWN, Kind, kind_of
+from .kinds import UNKNOWN, Kind
 
 UNRESOLVED: Any = object()
 ANYTHING: frozenset[Kind] = frozenset({UNKNOWN, NoneType})
@@ -25,6 +25,7 @@ DISPLAYS: Mapping[type, type] = {
     ast.DictComp: dict,
 }
 """The class of the collection that each kind of expression creates."""
+Comprehension = ast.GeneratorExp | ast.ListComp | ast.SetComp | ast.DictComp
 
 
 def resolve(node: ast.AST, names: Mapping[str, Any]) -> Any:
@@ -42,12 +43,17 @@ def resolve(node: ast.AST, names: Mapping[str, Any]) -> Any:
     return UNRESOLVED
 
 
-def possible_kinds(node: ast.expr, names: Mapping[str, Any]) -> Set[Kind]:
-    """Return all kinds that the value of an expression can have."""
+def item_of(node: ast.expr) -> ast.expr:
+    """Return an expression that stands for any item of a collection."""
+    return ast.Subscript(node, ast.Constant(...))
+
+
+def possible_classes(node: ast.expr, names: Mapping[str, Any]) -> Set[type]:
+    """Return all classes that the value of an expression can have."""
     if (value := resolve(node, names)) is not UNRESOLVED:
-        return {kind_of(type(value))}
+        return {type(value)}
     if type(node) in DISPLAYS:
-        return {kind_of(DISPLAYS[type(node)])}
+        return {DISPLAYS[type(node)]}
     match node:
         case ast.JoinedStr():
             return {str}
@@ -56,15 +62,15 @@ def possible_kinds(node: ast.expr, names: Mapping[str, Any]) -> Set[Kind]:
         case ast.BinOp():
             return {UNKNOWN}
         case ast.IfExp(_, first, second):
-            return {*possible_kinds(first, names), *possible_kinds(second, names)}
+            return {*possible_classes(first, names), *possible_classes(second, names)}
         case ast.BoolOp(_, values):
-            return {kind for part in values for kind in possible_kinds(part, names)}
+            return {cls for part in values for cls in possible_classes(part, names)}
         case ast.Call(function):
             callee = resolve(function, names)
             if callee is len:
                 return {Number}
             if isinstance(callee, type):
-                return {kind_of(callee)}
+                return {callee}
     return ANYTHING
 
 

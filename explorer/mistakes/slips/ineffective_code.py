@@ -3,28 +3,37 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Collection, Iterator
+import copy
+import dataclasses
+from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import lru_cache
 from pathlib import Path
 from types import FunctionType
+from typing import Any
+
+import attrs
 
 from everyway.inspection.source import source_of
 from everyway.language.finding import Basis, Finding
-from everyway.language.purity.dropped_steps import own_nodes
+from everyway.language.purity.dropped_steps import discarded_in, own_nodes
 
 from .assumptions import SLIP
+from .expressions import resolve
 
 INEFFECTIVE_CODE = "ineffective-code"
+_COPYING = (copy.replace, attrs.evolve, dataclasses.replace)
 
 
 def find_ineffective_code(
     of_model: Collection[FunctionType],
     of_promises: Collection[FunctionType],
     promises_using: Callable[[FunctionType], Collection[str]],
+    is_run: Callable[[FunctionType], bool],
 ) -> list[Finding]:
-    """Return a notice for each replaced definition, unused calculation, and loop of a promise that cannot repeat.
+    """Return a notice for each replaced definition, unused result, and loop of a promise that cannot repeat.
 
-    In the own code of a promise that is a slip, because the promise does not test what it was meant to.
+    In the own code of a promise that is a slip, because the promise does not test what it was meant to. A function
+    that the check does not run, such as an overridden one, gets no notice.
     """
     found = []
     for function in dict.fromkeys([*of_model, *of_promises]):
@@ -34,11 +43,12 @@ def find_ineffective_code(
         definition = source.definition(function.__code__)
         if not isinstance(definition, ast.FunctionDef):
             continue
-        for line, text in _slips_in(definition, source.tree, is_promise=function in of_promises):
+        slips = _slips_in(definition, source.tree, is_promise=function in of_promises)
+        for line, text in [*slips, *_unused_copies(definition, function.__globals__)]:
             text = f"{Path(source.name).name}, line {line}: {text}"
             if promises := promises_using(function):
                 found.append(Finding(SLIP, text, rests_on=Basis.SOURCE, promises=promises))
-            else:
+            elif is_run(function):
                 found.append(Finding(INEFFECTIVE_CODE, text, rests_on=Basis.SOURCE))
     return list(dict.fromkeys(found))
 
@@ -57,16 +67,33 @@ def _slips_in(function: ast.FunctionDef, module: ast.Module, *, is_promise: bool
 
 
 def _unused_calculations(function: ast.FunctionDef) -> Iterator[tuple[int, str]]:
-    nodes = own_nodes(function)
-    if any(isinstance(node, ast.Try | ast.With) for node in nodes):
-        return  # it may calculate only to see whether that raises
-    for node in nodes:
+    for node in _nodes_unless_catching(function):
         match node:
             case ast.Expr(ast.Compare() | ast.BinOp(op=ast.Add() | ast.Sub())):
-                yield (
-                    node.lineno,
-                    f"the result of `{ast.unparse(node)}` is not used. Is it meant to assign or return?",
-                )
+                yield _unused(node)
+
+
+def _unused_copies(function: ast.FunctionDef, names: Mapping[str, Any]) -> Iterator[tuple[int, str]]:
+    for call in _discarded_calls(function):
+        callee = resolve(call.func, names)
+        if any(callee is one for one in _COPYING) or getattr(call.func, "attr", "") == "_replace":
+            yield _unused(call)
+
+
+@lru_cache(maxsize=1024)
+def _discarded_calls(function: ast.FunctionDef) -> list[ast.Call]:
+    discarded = discarded_in(function) if _nodes_unless_catching(function) else ()
+    return [value for value in discarded if isinstance(value, ast.Call)]
+
+
+def _nodes_unless_catching(function: ast.FunctionDef) -> list[ast.AST]:
+    """Return the nodes of a function; none if it may calculate only to see whether that raises."""
+    nodes = own_nodes(function)
+    return [] if any(isinstance(node, ast.Try | ast.With) for node in nodes) else nodes
+
+
+def _unused(node: ast.Expr | ast.Call) -> tuple[int, str]:
+    return node.lineno, f"the result of `{ast.unparse(node)}` is not used. Is it meant to assign or return?"
 
 
 def _single_pass_loops(function: ast.FunctionDef) -> Iterator[tuple[int, str]]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from enum import Enum
+from enum import Enum, Flag
 from itertools import product
 from numbers import Number
 from types import NoneType
@@ -12,7 +12,7 @@ from typing import Any
 from everyway.language.shared import State
 from everyway.language.variables import Cells
 
-from .advice import advice_on_mismatch, describe, describe_class
+from .advice import advice_on_member, advice_on_mismatch, describe, describe_class
 from .kinds import STRUCTURAL, UNKNOWN, kind_of, look_alike
 from .operands import Operand
 from .stored import StoredValues
@@ -36,6 +36,8 @@ def value_mismatch(left: Operand, right: Operand, stored: StoredValues, *, is_pa
     if not left.kinds or not right.kinds or UNKNOWN in kinds or are_mappings:
         return ""
     if (left.kinds & right.kinds) - {NoneType}:
+        if mismatch := _missing_member(left, right, stored) or _missing_member(right, left, stored):
+            return mismatch
         return _mismatch_within(left, right, stored) if len(kinds) == 1 else ""
     if {NoneType} in (left.kinds, right.kinds):
         is_slip = _is_never_none(left, right, stored) or _is_never_none(right, left, stored)
@@ -69,6 +71,30 @@ def class_mismatch(operand: Operand, classes: Sequence[Any]) -> str:
         return ""
     advice = advice_on_mismatch(operand, Operand([], tuple(classes)))
     return f"{describe(operand)} is never {describe_class(classes[0])}. {advice}"
+
+
+def _missing_member(operand: Operand, other: Operand, stored: StoredValues) -> str:
+    """Return why no member of a ``StrEnum`` or an ``IntEnum`` equals a constant, or a member of another enum."""
+    enum, values = _only_enum(operand), _examples(other)
+    if enum is None or not values or operand.is_constant or not (other.is_constant or _only_enum(other)):
+        return ""
+    if any(member == value for member in enum for value in (*values, *other.values)):
+        return ""
+    # A field that starts with a member may get a plain string or number later.
+    written = stored.classes_written(operand.slots) - {enum, NoneType}
+    if not written <= {UNKNOWN} or _may_fall_back(operand, other, stored):
+        return ""
+    if written and not operand.declared and any(map(stored.may_store, values)):
+        return ""
+    return f"no member of {enum.__name__} equals {values[0]!r}. {advice_on_member(enum, values)}"
+
+
+def _only_enum(operand: Operand) -> type[Enum] | None:
+    """Return the enum of all values of an operand but None, unless it also accepts other values, as flags do."""
+    match [cls for cls in operand.classes if cls is not NoneType]:
+        case [cls] if issubclass(cls, Enum) and not issubclass(cls, Flag) and len(cls):
+            return cls
+    return None
 
 
 def _mismatch_within(left: Operand, right: Operand, stored: StoredValues) -> str:

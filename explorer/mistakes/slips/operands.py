@@ -17,7 +17,7 @@ from everyway.language.shared import State
 from everyway.language.variables import Cells
 from everyway.language.world import World
 
-from .expressions import UNRESOLVED, resolve
+from .expressions import UNRESOLVED, Comprehension, resolve
 from .instrumentation import Record, Site, namespaces
 from .kinds import STRUCTURAL, Kind, annotation_of, classes_in, item_classes_in, kind_of
 from .stored import Slot
@@ -28,7 +28,6 @@ MAX_RANGE_LENGTH = 1_000
 """The items of a longer range are not listed. It may stand for a type, as in ``term in range(2**64)``."""
 _OF_FIXED_TYPE = ast.Compare | ast.JoinedStr | ast.Lambda | ast.Tuple | ast.List | ast.Set | ast.Dict
 _BUILTINS_OF_FIXED_TYPE = (len, sum, sorted, any, all, isinstance)
-Comprehension = ast.GeneratorExp | ast.ListComp | ast.SetComp | ast.DictComp
 _COLLECTIONS = (tuple, list, Set, Mapping, ValuesView, range, World)
 
 
@@ -48,6 +47,11 @@ class Operand:
     """Whether it is a name whose value the function gets from its caller, or from the function around it."""
     slots: tuple[Slot, ...] = ()
     """The fields or the shared variable that it reads."""
+
+    @classmethod
+    def constant(cls, value: Any) -> Operand:
+        """Return the operand for a literal or a global name."""
+        return cls([value], is_fixed=True, is_constant=True)
 
     @property
     def is_variable(self) -> bool:
@@ -97,14 +101,19 @@ class Operands:
             return Operand([])
         items = [item for one in self._values(node) if isinstance(one, _COLLECTIONS) for item in one]
         declared = [one for annotation in self._annotations(node) for one in item_classes_in(annotation)]
-        is_fixed = self._is_constant(node) or self.are_all(node, Cells)
+        is_constant = self._is_constant(node)
         match node:
             case ast.Call(ast.Attribute(owner, "in_flight")) if self.are_all(owner, World):
                 declared = [Envelope]
             case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
-                is_fixed = all(self.resolve(one) is not UNRESOLVED for one in parts)
+                is_constant = all(self.resolve(one) is not UNRESOLVED for one in parts)
         values = _distinct([*items, *self._record.drawn.get(node, ())])
-        return Operand(values, () if object in declared else tuple(declared), is_fixed=is_fixed)
+        return Operand(
+            values,
+            () if object in declared else tuple(declared),
+            is_fixed=is_constant or self.are_all(node, Cells),
+            is_constant=is_constant,
+        )
 
     def variable_behind(self, node: ast.expr) -> ast.expr | None:
         """Return the variable with one value per key whose keys a loop variable takes; None for other expressions."""

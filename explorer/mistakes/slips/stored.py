@@ -58,13 +58,17 @@ class StoredValues:
         self.system, self._functions, self._states, self._record = system, functions, states, record
 
     def kinds_written(self, slots: Collection[Slot]) -> set[Kind]:
-        """Return the kinds that the model's code may write to some fields or variables.
+        """Return the kinds of ``classes_written``."""
+        return set(map(kind_of, self.classes_written(slots)))
 
-        These are any kinds if there are no slots, or if no write to a variable is found: a library may write it.
+    def classes_written(self, slots: Collection[Slot]) -> set[type]:
+        """Return the classes of the values that the model's code may write to some fields or variables.
+
+        These are any classes if there are no slots, or if no write to a variable is found: a library may write it.
         """
-        found: set[Kind] = set() if slots and not self._runs_production_code else {*ANYTHING}
+        found: set[type] = set() if slots and not self._runs_production_code else {*ANYTHING}
         for owner, name in slots:
-            written = self._writes.kinds_written_to(name)
+            written = self._writes.classes_written_to(name)
             found |= ANYTHING if owner is None and not written else written
         return found
 
@@ -119,7 +123,7 @@ class StoredValues:
 
     @cached_property
     def _state_parts(self) -> list[Any]:
-        return list(_parts(self._states[::-1]))  # the initial states first
+        return list(contained_in(self._states[::-1]))  # the initial states first
 
     @cached_property
     def _kinds_by_slot(self) -> Mapping[Slot, set[Kind]]:
@@ -158,7 +162,9 @@ class StoredValues:
             shared = [
                 value for one in classes for name, value in vars(one).items() if not name.startswith("_")
             ]
-            found += [one for one in _parts([owner, *shared]) if isinstance(one, (str, int, float, Enum))]
+            found += [
+                one for one in contained_in([owner, *shared]) if isinstance(one, (str, int, float, Enum))
+            ]
         for function in self._functions:
             code = function.__code__
             node = definition_of(code)
@@ -166,7 +172,7 @@ class StoredValues:
                 hidden = dict.fromkeys(code.co_varnames[: code.co_argcount], UNRESOLVED)
                 found += _constants_in(node, function.__globals__ | hidden)
                 found += closure_of(function).values()
-        return [one for one in _parts(found) if one is not UNRESOLVED]
+        return [one for one in contained_in(found) if one is not UNRESOLVED]
 
 
 def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
@@ -189,7 +195,7 @@ def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
             yield from _constants_in(child, names)
 
 
-def _parts(values: Sequence[Any]) -> Iterator[Any]:
+def contained_in(values: Sequence[Any]) -> Iterator[Any]:
     """Yield values and everything that they contain."""
     seen: dict[int, Any] = {}
     waiting = list(values)
@@ -201,5 +207,5 @@ def _parts(values: Sequence[Any]) -> Iterator[Any]:
                 waiting += [getattr(value, one.name, None) for one in attrs.fields(type(value)) if one.eq]
             elif isinstance(value, (tuple, list, set, frozenset)):
                 waiting += value
-            elif isinstance(value, dict):
+            elif isinstance(value, (dict, frozendict)):
                 waiting += [*value, *value.values()]

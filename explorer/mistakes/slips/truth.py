@@ -21,6 +21,8 @@ from .instrumentation import Function
 from .operands import Operand, Operands
 from .stored import StoredValues
 
+_MAPPINGS = (Cells, Map, dict, frozendict)
+
 
 def truth_slip(node: ast.expr, function: Function, operands: Operands, stored: StoredValues) -> str:
     """Return why an expression in a function is always true, and what to write; empty if it may be false."""
@@ -54,13 +56,13 @@ def truth_slip_in_items(node: ast.expr, operands: Operands) -> str:
     """Return what is wrong with the argument of ``any`` or ``all``. A comprehension's item is judged by itself."""
     if isinstance(node, (ast.GeneratorExp, ast.ListComp)):
         return ""
-    if operands.are_all(node, (Cells, Map, dict)):
+    if operands.are_all(node, _MAPPINGS):
         values = [value for one in operands.of(node).values for value in one.values()]
         if set(map(type, values)) == {bool}:
             return f"tests the keys, not the values. Write {ast.unparse(node)}.values()"
     items = operands.items_of(node)
     match node:
-        case ast.Call(ast.Attribute(owner, "items")) if operands.are_all(owner, (Cells, Map, dict)):
+        case ast.Call(ast.Attribute(owner, "items")) if operands.are_all(owner, _MAPPINGS):
             return f"tests pairs, which are always true. Write {ast.unparse(owner)}.values()"
         case ast.Call(ast.Name(name)) if operands.are_all(node, (zip, enumerate)):
             return f"tests the tuples of {name}, which are always true. Test their parts in a comprehension"

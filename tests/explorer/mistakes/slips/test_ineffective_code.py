@@ -6,7 +6,7 @@ from everyway import ModelError, check, climb
 from everyway.testing import load_module
 
 SHOP = """\
-from everyway import *
+from everyway import *; import attrs, copy
 
 @always
 def in_stock(now):
@@ -53,6 +53,16 @@ def shop(folder, old, new):
         ),
         (REFILL, f"{REFILL}        now.stock == 0\n", "line 23: the result of `now.stock == 0` is not used"),
         (REFILL, f"{REFILL}        now.stock + 1\n", "line 23: the result of `now.stock + 1` is not used"),
+        (
+            REFILL,
+            f"{REFILL}        copy.replace(self)\n",
+            "line 23: the result of `copy.replace(self)` is not",
+        ),
+        (
+            REFILL,
+            f"{REFILL}        new = attrs.evolve(self)\n",
+            "line 23: the result of `attrs.evolve(self)`",
+        ),
         (ANSWER, f"{LOOP}        return count >= 0\n", "line 5: this loop returns at its first item"),
         (
             ANSWER,
@@ -76,11 +86,18 @@ def test_a_slip_gets_one_notice(tmp_path, old, new, text):
         (ANSWER, f"{LOOP}        if count >= 0: continue\n        return False\n    return True\n"),
         (ANSWER, "    for _ in range(-now.stock):\n        return False\n    return True\n"),
         (REFILL, f"{REFILL}        try: now.stock + 1\n        except TypeError: pass\n"),
+        (REFILL, "        new = copy.replace(self)\n        now.stock = 30 * (new == self)\n"),
         ("@possible", "def sold(now): ...\nKEPT = [sold]\n@possible"),
     ],
 )
 def test_similar_code_that_is_correct_gets_none(tmp_path, old, new):
     assert list(check(shop(tmp_path, old, new)).notices) == []
+
+
+def test_a_method_that_the_model_overrides_gets_none(tmp_path):
+    fixed = f"class Fixed(Shop):\n    @action\n    def refill(self, now):\n{REFILL}"
+    (tmp_path / "draft.py").write_text(SHOP.replace(REFILL, f"{REFILL}        now.stock + 1\n") + fixed)
+    assert check(load_module(tmp_path / "draft.py").Fixed()).notices == ()
 
 
 def test_promises_without_a_return(tmp_path):

@@ -39,6 +39,10 @@ class Colour(StrEnum):
     RED = "red"
 
 
+class Suit(StrEnum):
+    CLUBS = "clubs"
+
+
 class Request(Message): ...
 
 
@@ -67,6 +71,7 @@ class Client(Node):
     payload: Any = durable(0)
     level: Level = durable(Level.LOW)
     colour: Colour = durable(Colour.RED)
+    rank: Level = durable(Level.LOW)
 
     @ew.choice
     def ask(self):
@@ -76,7 +81,7 @@ class Client(Node):
     @ew.on(Grant)
     def enter(self):
         if self.entries > 5:
-            return self.become(result="overflow", payload="overflow", level=None)
+            return self.become(result="overflow", payload="overflow", level=None, rank=self.rank + 2)
         return self.become(
             phase=Phase.INSIDE, is_inside=True, ticket=1, entries=1, log=(1,), result=1, payload=1
         )
@@ -93,6 +98,7 @@ class Server(Node):
     granted: frozenset[str] = durable(frozenset())
     holder: str | None = durable(None)
     counts: Map[str, int] = durable(Map(default=0))
+    flags: frozendict[str, bool] = durable(frozendict(is_open=True))
 
     @ew.on(Request)
     def grant(self, request, sender):
@@ -245,6 +251,13 @@ OF_NODES = [
     (lambda w: w["a"].phase == Phase.INSIDE.value, "Write Phase.INSIDE"),
     (lambda w: w["a"].phase.name == Phase.INSIDE, "compares a string with a Phase"),
     (lambda w: w["a"].vote == "yes", "Write Vote.YES"),
+    (lambda w: w["a"].colour != "RED", "always true: no member of Colour equals 'RED'. Write Colour.RED"),
+    (lambda w: w["a"].colour in ("blue", "green"), "Compare with a member, such as Colour.RED"),
+    (lambda w: "RED" in {one.colour for one in clients(w)}, "Write Colour.RED"),
+    (lambda w: w["a"].colour == Suit.CLUBS, "no member of Colour equals"),
+    (lambda w: w["a"].level == 5, "never true: no member of Level equals 5"),
+    (lambda w: all(w["server"].flags), "tests the keys, not the values"),
+    (lambda w: all(w["server"].flags.items()), "tests pairs, which are always true"),
     (lambda w: w["a"].phase == w["b"].phase == "inside", "Write Phase.INSIDE"),
     (lambda w: w["a"].phase in ("waiting", "inside"), "compares a Phase with a string"),
     (lambda w: "inside" in {one.phase for one in clients(w)}, "Write Phase.INSIDE"),
@@ -435,7 +448,7 @@ SOUND_OF_NODES = [
     lambda w: w["a"].result == "overflow" or w["a"].result == "other" or isinstance(w["a"].result, str),
     lambda w: "other" in {one.result for one in clients(w)},
     lambda w: w["a"].payload == "overflow" or w["a"].payload is None or isinstance(w["a"].payload, str),
-    lambda w: w["a"].level == 1 or w["a"].level or w["a"].colour == "blue" or w["a"].entries == 2.0,
+    lambda w: w["a"].level == 1 or w["a"].level or w["a"].colour == "red" or w["a"].entries == 2.0,
     lambda w: w["a"].entries == True or w["server"].granted == set() or w["server"].counts == {},  # noqa: E712
     lambda w: any(isinstance(one.message, Refusal) or one.message == Refusal() for one in w.in_flight()),
     lambda w: any(type(one.message) is Refusal for one in w.in_flight()),
@@ -464,6 +477,7 @@ SOUND_OF_NODES = [
     lambda w: next((one for one in w if w.is_up(one)), False) is False,
     lambda w: (entries := iter(one.entries for one in clients(w)), next(entries) == next(entries))[1],
     lambda w: None not in w["a"].log,
+    lambda w: w["a"].rank == 2 or w["a"].level in (1, 5) or w["a"].level == len(w.nodes()),
     removes_the_flags,
 ]
 SOUND_OF_VARIABLES = [
