@@ -12,6 +12,7 @@ from typing import Any
 
 import attrs
 
+from everyway.inspection.classes import with_subclasses
 from everyway.inspection.contents import is_code
 from everyway.inspection.source import Definition
 from everyway.language.message import Message
@@ -34,9 +35,10 @@ _COMPUTING = frozenset(
     | {"globals", "locals", "asdict", "fields", "attrgetter", "methodcaller", "sqlite", "postgres"}
 )
 _COMPUTING_ATTRIBUTES = frozenset(
-    {"name", "handler", "label", "note", "method", "decode", "_asdict", "_fields"}
+    {"name", "handler", "label", "note", "actor", "describe_event", "method", "decode", "_asdict", "_fields"}
     | {"__name__", "__qualname__", "__dict__", *(set(dir(str)) - set(dir(tuple)) - TESTS)}
 )
+_OF_THE_LANGUAGE = ("everyway.language.", "everyway.invariants.")
 _OWN_COMPARISONS = ("__eq__", "__contains__", "__getitem__")
 """With these methods, a value may match any string."""
 _PASSING_ATTRIBUTES = ("id", "sender", "to", "node", "message", "value")
@@ -211,7 +213,9 @@ class Strings:
         if name in _PASSING_ATTRIBUTES or name not in self._flows.initialized:
             yield Origin.ESCAPED
         if name == "value":
-            yield from (one.value for one in self._members if isinstance(one.value, str))
+            own = [cls for cls in with_subclasses(Enum) if cls.__module__.startswith(_OF_THE_LANGUAGE)]
+            members = [*self._members, *(member for cls in own for member in cls.__members__.values())]
+            yield from (one.value for one in members if isinstance(one.value, str))
 
     def _origins_of_constant(self, value: Any) -> Iterator[str | Origin]:
         if issubclass(type(value), str):

@@ -318,6 +318,16 @@ def test_a_string_that_may_be_stored_or_is_not_compared_with_the_state_is_none(l
     assert slips_in(load(**parts).Commit()) == []
 
 
+def test_the_value_of_an_enum_of_everyway_is_none(load):
+    source = COMMIT.replace(
+        "import *", "import Message, Node, Observer, Protocol, always, choice, durable, on, restart"
+    )
+    model = load(
+        source, site="kind: int = durable(0)", observer='if event.kind.value == "crash": return self'
+    )
+    assert slips_in(model.Commit()) == []
+
+
 def test_a_string_of_an_imported_module_is_none(load, tmp_path, monkeypatch):
     (tmp_path / "endings.py").write_text('def end(site): return site.become(state="expired")')
     monkeypatch.syspath_prepend(tmp_path)
