@@ -21,7 +21,7 @@ _NEARBY_FILES = ("*.py", "tests/**/*.py", "../tests/**/*.py")
 def is_attribute_used(name: str, owners: Iterable[object]) -> bool:
     """Return whether the files that of some classes or functions mention a name, or files that use those do."""
     files = {namespace_of(one).get("__file__") or "" for one in owners} - {""}
-    if any(name in names_mentioned(current_source(file).text) for file in files):
+    if any(name in names_read(current_source(file).text) for file in files):
         return True
     return any(is_used_elsewhere(name, file) for file in files)
 
@@ -36,27 +36,42 @@ def is_used_elsewhere(name: str, file: str) -> bool:
         with suppress(OSError):
             source = other.read_bytes()
             is_candidate = module_name.encode() in source and other.resolve() != path
-            if is_candidate and {module_name, name} <= names_mentioned(source):
+            if is_candidate and {module_name, name} <= _names_mentioned(source):
                 return True
     return False
 
 
 @lru_cache(maxsize=32)
-def names_mentioned(source: str | bytes) -> set[str]:
-    """Return the names that a file reads or imports, passes to ``getattr``, or has in a text like "model.py:name"."""
+def names_read(source: str | bytes) -> set[str]:
+    """Return the names that a file reads, as variables, as attributes or with ``getattr``."""
     names: set[str] = set()
-    with suppress(SyntaxError, ValueError):
-        for node in ast.walk(ast.parse(source)):
-            match node:
-                case ast.Name(name, ast.Load()) | ast.Attribute(_, name, ast.Load()):
-                    names.add(name)
-                case ast.alias(dotted) | ast.ImportFrom(str(dotted)):
-                    names.update(dotted.split("."))
-                case ast.Call(ast.Name("getattr"), [_, ast.Constant(str(name)), *_]):
-                    names.add(name)
-                case ast.Constant(str(text)):
-                    names.update(names_selected_in(text))
+    for node in _nodes_in(source):
+        match node:
+            case ast.Name(name, ast.Load()) | ast.Attribute(_, name, ast.Load()):
+                names.add(name)
+            case ast.Call(ast.Name("getattr"), [_, ast.Constant(str(name)), *_]):
+                names.add(name)
     return names
+
+
+@lru_cache(maxsize=32)
+def _names_mentioned(source: bytes) -> set[str]:
+    """Return the names that a file reads, imports or selects, including parts of module names."""
+    names = set(names_read(source))
+    for node in _nodes_in(source):
+        match node:
+            case ast.alias(dotted) | ast.ImportFrom(str(dotted)):
+                names.update(dotted.split("."))
+            case ast.Constant(str(text)):
+                names.update(names_selected_in(text))
+    return names
+
+
+def _nodes_in(source: str | bytes) -> Iterable[ast.AST]:
+    try:
+        return ast.walk(ast.parse(source))
+    except SyntaxError, ValueError:
+        return ()
 
 
 def names_selected_in(text: str) -> set[str]:

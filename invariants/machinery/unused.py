@@ -12,7 +12,7 @@ from types import ModuleType
 from typing import Any
 
 from everyway.inspection.contents import parts_of
-from everyway.inspection.mentions import is_used_elsewhere, names_mentioned, names_selected_in
+from everyway.inspection.mentions import is_used_elsewhere, names_read, names_selected_in
 from everyway.inspection.module_versions import is_users
 from everyway.inspection.source import current_source
 from everyway.language.declaration import call_declaration
@@ -89,8 +89,8 @@ def _unreferenced(module: ModuleType) -> Iterator[tuple[str, Property]]:
     if (unread := _unread_globals(source)) is None:
         return
     found = [(name, promise) for name, promise in at_top.items() if name in unread]
-    found += [pair for pair in in_classes.items() if source and pair[0] not in names_mentioned(source)]
-    if found and _REFLECTION.isdisjoint(names_mentioned(source)):
+    found += [pair for pair in in_classes.items() if source and pair[0] not in names_read(source)]
+    if found and _REFLECTION.isdisjoint(names_read(source)):
         selected = names_selected_in(source)
         yield from (
             (name, one) for name, one in found if name not in selected and not _is_collected(one, module)
