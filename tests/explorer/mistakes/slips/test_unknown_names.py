@@ -450,3 +450,9 @@ def test_every_route_withholds_the_pass(load, parts):
     assert (result.outcome, result.notices.count(notice)) == (Outcome.UNKNOWN, 1)
     with pytest.raises(CounterexampleFound, match=r"draft\.py, line"):
         assert_holds(model, crashes=0)
+
+
+def test_the_automatic_search_examines_a_goal_that_it_reaches_at_once(load):
+    module = load(module=OTHER)
+    notices = climb(module.Commit(), module.goal, max_work=0.3, workers=1).notices
+    assert sum("tests for 'typo'" in notice for notice in notices) == 1
