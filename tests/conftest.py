@@ -49,12 +49,12 @@ def _frozen_heap(request):
 
 
 ENGINE_FOLDERS = ("counterexamples", "executors", "explorer", "invariants", "language", "oracle")
-"""The tests in these folders run below the rules for whole designs, as do the modules with the mark ``partial_models``."""
+"""Their tests run below the rules for whole designs, as do the modules with the mark ``partial_models``."""
 
 
 @pytest.fixture(autouse=True, scope="module")
 def _below_the_rules(request):
-    """Lets a model that is partial on purpose test one search. ``tests/designs`` tests the rules that this turns off."""
+    """Lets a partial model test one search. ``tests/designs`` tests the rules that this turns off."""
     folder = request.path.relative_to(request.config.rootpath).parts[1]
     if folder not in ENGINE_FOLDERS and not request.node.get_closest_marker("partial_models"):
         yield

@@ -184,7 +184,7 @@ def warned_assumptions(check: Check, findings: Iterable[Finding]) -> list[Findin
 
 def _is_expected_limit(system: Any, code: str) -> bool:
     """Return whether a limit on copies was chosen, or the retries are those of a protocol in the library."""
-    if code not in (COPY_WITHHELD.code, REQUESTS_MERGED):
+    if code not in (COPY_WITHHELD.code, REQUESTS_MERGED.code):
         return False
     if system.copies is not None:
         return code == COPY_WITHHELD.code

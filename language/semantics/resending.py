@@ -11,7 +11,7 @@ from __future__ import annotations
 from attrs import evolve
 
 from everyway.language.action import Action, Kind
-from everyway.language.finding import COPY_WITHHELD, copies_bounded, requests_merged
+from everyway.language.finding import COPY_WITHHELD, REQUESTS_MERGED, copies_bounded
 from everyway.language.message import Call, Envelope
 from everyway.language.network import Link
 from everyway.language.world import World
@@ -68,9 +68,9 @@ def with_merged_requests(system: SystemDefinition, link: Link) -> Link:
     """Return a link without the abandoned requests that exceed their limit, and record that for the report."""
     calls = link.calls
     for request, number in link.calls.further:
-        if number > system.copy_bound + 1 and number > (limit := abandoned_limit(system, request)):
+        if number > system.copy_bound + 1 and number > abandoned_limit(system, request):
             calls = evolve(calls, further=calls.further - {(request, number)})
-            system.applied_rules.add(requests_merged(limit))
+            system.applied_rules.add(REQUESTS_MERGED)
     return link if calls is link.calls else evolve(link, calls=calls)
 
 

@@ -9,7 +9,7 @@ from designs.design import DESIGNS
 from everyway import check
 from everyway.answer.answer import answer_of
 from everyway.answer.caveats import select, wording
-from everyway.language.finding import assumption, requests_merged
+from everyway.language.finding import REQUESTS_MERGED, assumption
 from everyway.language.finding_kinds import Claim
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.testing import assert_holds
@@ -55,9 +55,9 @@ def test_an_assumption_of_an_unknown_kind_is_always_stated():
 
 def test_similar_caveats_share_a_line_unless_verbose():
     waits = [assumption("timeout-waited", f"waits for {name}", subject=name) for name in ("mark", "poll")]
-    assert wording([waits[0], requests_merged(2), waits[1]]) == [
+    assert wording([waits[0], REQUESTS_MERGED, waits[1]]) == [
         "timeouts wait for the choices mark and poll",
-        requests_merged(2).summary,
+        REQUESTS_MERGED.summary,
     ]
     assert wording(waits, is_verbose=True) == ["waits for mark", "waits for poll"]
 
