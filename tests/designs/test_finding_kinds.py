@@ -14,7 +14,7 @@ from typing import NamedTuple
 import pytest
 from testkit import doubtful_code as code
 from testkit import hidden_bugs as bugs
-from testkit import outage_designs
+from testkit import hidden_runs, outage_designs
 from testkit import withheld_passes as withheld
 from testkit.automata import REPLY, Automata, Automaton, awaiting
 from testkit.finding_codes import EVERYWHERE, finding_codes
@@ -43,7 +43,7 @@ from everyway.explorer.engines.tables.symmetry import symmetry
 from everyway.explorer.mistakes.purity import Purity
 from everyway.language.finding_kinds import KINDS
 from everyway.language.semantics.timeouts import retry_cycles
-from everyway.testing import assert_survives, load_module
+from everyway.testing import assert_holds, assert_survives, load_module
 
 
 class Row(NamedTuple):
@@ -251,6 +251,9 @@ ROWS = {
     "slip-in-promise": Row(partial(check, withheld.EnumAsString())),
     "promise-saw-nothing": Row(partial(check, withheld.LockNeverHeld())),
     "satisfied-by-fault": Row(partial(check, withheld.SatisfiedByCrash(), crashes=1, restarts=1)),
+    "promise-empty": Row(partial(check, hidden_runs.EmptyLog()), "", partial(check, hidden_runs.EmptyLog(1))),
+    "dead-part": Row(with_shop(bugs.ShopWithFalseGuard())),
+    "goal-needs-duplicate": Row(partial(automatic, hidden_runs.Quorum())),
     # Something that was asked for was not searched.
     "start-outside-boundary": Row(partial(check, withheld.StartOutsideBoundary())),
     "faults-beyond-bound": Row(partial(check, withheld.LateLockout(), losses=5, bound="client.attempt=3")),
@@ -258,6 +261,7 @@ ROWS = {
         partial(check, withheld.UnfencedFailover(), losses="any"), "", premature=1
     ),
     "crashes-not-tried": Row(partial(automatic, withheld.UndeclaredField())),
+    "fault-not-tried": with_option(with_shop(bugs.RestartingShop(), restarts=1), "", crashes=1),
     "check-failed": Row(partial(automatic, withheld.ErrorAfterManyRestarts(), max_work=1)),
     # The search could not be trusted.
     "engine-fault": Row(check_with_lost_states),
@@ -269,10 +273,10 @@ ROWS = {
         "the implication is true, and a right design meets many premises only under other faults",
         partial(check, DoubleCharge()),
     ),
-    "promise-never-used": as_written(check_with_unlisted_promise),
+    "promise-never-used": Row(check_with_unlisted_promise),
     "message-never-sent": as_written(with_shop(bugs.ShopWithFalseGuard())),
     "message-never-received": as_written(with_bank(bugs.DeferringBank())),
-    "message-without-handler": as_written(with_bank(bugs.SimpleBank())),
+    "message-without-handler": Row(with_bank(bugs.SimpleBank())),
     "message-always-ignored": as_written(with_shop(bugs.ShopWithWrongRecipient())),
     "handler-never-ran": as_written(with_shop(bugs.ShopWithFalseGuard())),
     "action-never-happened": Row(partial(check, bugs.Account()), AS_WRITTEN),
@@ -289,9 +293,13 @@ ROWS = {
     "tuple-of-steps": Row(partial(check, bugs.ChargedAndRecorded(bugs.ShopWithTuple())), AS_WRITTEN),
     # The model or the command has limited the scope.
     "no-fault-tried": Row(
-        partial(assert_survives, DoubleCharge(bugs.Shop(), bugs.SimpleBank())),
-        "the assertion names no fault, and the summary of the test run says so",
+        partial(check, DoubleCharge(bugs.Shop(), bugs.SimpleBank())),
+        "the function check() tries only the faults that are named, and its result says so",
         with_shop(bugs.Shop(), duplicates=1),
+    ),
+    "single-faults": Row(
+        partial(assert_holds, withheld.Payment()),
+        "the assertion names no budget, and the manual defines its faults",
     ),
     "faults-restricted": Row(
         partial(automatic, withheld.ForgetfulPayment(), crashes=at_most(1, "bank")),
@@ -373,6 +381,7 @@ ROWS = {
     "timer-order": with_option(
         partial(check, RENEWED_LEASE, never(in_phase("B", 2), name="safe")), NAMED_FAULT, timeouts="early"
     ),
+    "choice-overtaken": Row(with_shop(bugs.ImpatientShop())),
     "timer-outlasts-losses": with_option(
         partial(check, withheld.UnfencedFailover(), losses=2), NAMED_FAULT, premature=1
     ),
