@@ -1,7 +1,7 @@
 """Snapshots of running code: two runs have equal snapshots only if their code cannot distinguish them.
 
 Everything that a suspended coroutine can still reach is in its frame: its position, its variables, and its value stack,
-which holds things such as an open ``with`` or a loop's iterator. The snapshot follows all references from there.
+which holds things such as an open ``with`` or a loop's index. The snapshot follows all references from there.
 Objects are numbered in the order of visiting, which handles cycles and distinguishes one shared list from two equal
 lists.
 
@@ -41,7 +41,8 @@ from everyway.inspection.references import (
     read_cell,
 )
 from everyway.inspection.source import position_of
-from everyway.language import ModelError
+
+from .frames import read_frame
 
 _BY_IDENTITY = (
     types.ModuleType,
@@ -235,8 +236,10 @@ class ValueSnapshot:
         )
         if frame is None:
             return "ended"
-        bound = tuple(frame.f_locals)
-        return _position(frame.f_code, frame.f_lasti), bound, self._all(_held(running, frame.f_code))
+        content = read_frame(running, frame.f_code)
+        if content is None:
+            raise _UnreadableError
+        return _position(frame.f_code, frame.f_lasti), content.other_slots, self._all(content.objects)
 
     def _function(self, function: types.FunctionType) -> Any:
         code = function.__code__
@@ -387,19 +390,3 @@ def _position(code: types.CodeType, instruction: int) -> tuple[Any, ...]:
     place = positions[instruction // 2]
     number = positions[: instruction // 2].count(place)
     return code.co_filename, code.co_qualname, code.co_firstlineno, place, number
-
-
-def _held(running: Any, code: types.CodeType) -> list[Any]:
-    """Return the variables and the value stack of a suspended coroutine or generator.
-
-    Only the garbage collector exposes these. It lists the frame's function and code first. Last comes the exception
-    being handled, or None, or nothing; so trailing ``None`` values are dropped, as the position determines their
-    number.
-    """
-    found = gc.get_referents(running)
-    while found and found[-1] is None:
-        found.pop()
-    for place, value in enumerate(found[:-1]):
-        if isinstance(value, types.FunctionType) and found[place + 1] is code:
-            return found[place + 2 :]
-    raise ModelError("this Python does not expose the frames of coroutines; use CPython 3.15.")
