@@ -30,6 +30,7 @@ USER_DICT, COUNTER, ORDERED = (
 )
 CHAIN, NAMESPACE = collections.ChainMap({}, {}), types.SimpleNamespace(sessions={})
 LOCAL, VARIABLE = threading.local(), contextvars.ContextVar("sessions", default={})  # noqa: B039
+FROZEN = frozendict(sessions={})
 CONNECTION = None
 ROUTES, BOUND = {"sessions": lambda: BEHIND_TABLE}, functools.partial(lambda held: held, {})
 
@@ -100,6 +101,7 @@ PLACES = {
     "Counter": lambda: COUNTER,
     "OrderedDict": lambda: ORDERED,
     "ChainMap": lambda: CHAIN,
+    "in a frozendict": lambda: FROZEN["sessions"],
     "namespace": lambda: NAMESPACE.sessions,
     "thread-local": lambda: vars(LOCAL),
     "context variable's default": lambda: VARIABLE.get(),

@@ -70,6 +70,11 @@ def test_the_statistics_of_a_cached_function_but_not_its_results(live):
     assert verify(live, key, lambda: connect_redis().get(key()) == b"2") is Outcome.HOLDS
 
 
+def test_a_mock_in_a_frozendict(live):
+    fakes = frozendict(mail=mock.Mock())
+    assert_refused(live, lambda: fakes["mail"](), lambda: count() and not fakes["mail"].called, "fakes")
+
+
 def test_a_context_variable(live):
     sent = contextvars.ContextVar("sent")
     sent.set([])

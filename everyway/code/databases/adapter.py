@@ -127,7 +127,7 @@ def _cached_functions(kind: Any) -> list[tuple[str, Any, bool]]:
 def _refers_to(value: Any, ids: set[int], depth: int) -> bool:
     return any(
         id(one) in ids
-        or (depth > 1 and isinstance(one, dict | tuple | list) and _refers_to(one, ids, depth - 1))
+        or (depth > 1 and isinstance(one, dict | frozendict | tuple | list) and _refers_to(one, ids, depth - 1))
         for one in gc.get_referents(value)
     )
 

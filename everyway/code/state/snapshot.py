@@ -23,6 +23,7 @@ from collections import ChainMap, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
 from functools import cache, lru_cache
+from string.templatelib import Interpolation, Template
 from typing import Any
 
 from everyway.code.instants import CurrentTime, Deadline
@@ -292,11 +293,15 @@ _READERS: dict[type, Reader] = {
     list: lambda snapshot, value: snapshot._all(list.__iter__(value)),
     deque: lambda snapshot, value: (value.maxlen, snapshot._all(deque.__iter__(value))),
     dict: lambda snapshot, value: snapshot._all(dict.items(value)),
+    frozendict: lambda snapshot, value: snapshot._all(frozendict.items(value)),
     OrderedDict: lambda snapshot, value: snapshot._all(OrderedDict.items(value)),
     defaultdict: lambda snapshot, value: snapshot._all((value.default_factory, *dict.items(value))),
     set: ValueSnapshot._set,
     frozenset: ValueSnapshot._set,
     type: ValueSnapshot._class,
+    sentinel: lambda _, value: (value.__module__, value.__name__),
+    Template: ValueSnapshot._referents,
+    Interpolation: ValueSnapshot._referents,
     types.CoroutineType: ValueSnapshot._coroutine,
     types.GeneratorType: ValueSnapshot._coroutine,
     types.AsyncGeneratorType: ValueSnapshot._coroutine,

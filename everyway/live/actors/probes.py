@@ -25,7 +25,7 @@ from everyway.inspection.attributes import (
 )
 from everyway.inspection.classes import with_subclasses
 
-CONTAINERS = (dict, list, tuple, set, frozenset, deque)
+CONTAINERS = (dict, frozendict, list, tuple, set, frozenset, deque)
 OUTPUT_NAME = "everyway-output"
 """The name of the file in memory that receives what an actor prints."""
 
@@ -48,9 +48,10 @@ def _is_same(old: Any, new: Any) -> bool:
 
 def elements_of(container: Any) -> list[Any]:
     """Return the keys and values in a container, without running the code of a subclass."""
-    if issubclass(type(container), dict):
-        return [one for item in list(dict.items(container)) for one in item]
-    return list(next(base for base in CONTAINERS if issubclass(type(container), base)).__iter__(container))
+    base: Any = next(base for base in CONTAINERS if issubclass(type(container), base))
+    if base in (dict, frozendict):
+        return [one for item in list(base.items(container)) for one in item]
+    return list(base.__iter__(container))
 
 
 def database_probes() -> Iterator[Probe]:
