@@ -10,7 +10,9 @@ steps. ``docs/applications/check-your-code.md`` is the manual.
 - ``state/`` compares and restores frames and memory. Two histories count as one state if both are equal.
   ``clean_replay.py`` looks for state that this misses.
 - ``databases/`` runs the SQL of ``sqlite`` and ``postgres`` nodes on real engines.
-- ``programming_errors.py`` and ``coverage.py`` report exceptions that indicate a bug, and code that never ran.
+- ``facade.py`` decides what a promise sees of these nodes; ``unseen_memory.py`` finds promises that bypass it.
+- ``programming_errors.py`` reports exceptions that indicate a bug, ``function_use.py`` functions that never ran, ended
+  or returned, and ``coverage.py`` the other gaps of a search.
 
 This part gets corrections, but no new machinery: work on real applications goes into ``everyway.live``.
 """

@@ -144,11 +144,12 @@ class CleanReplay:
         id, runner = self._runners[number]
 
         def compare(run: ProcessRun, sandbox: Any) -> str:
-            with sandbox.traced():
-                for turn, before in zip(history, expected, strict=True):
-                    effects = effects_of(run, turn)
-                    if before is not None and not effects.matches(before):
-                        return f"in the search it would {_describe(before)}, in a new process {_describe(effects)}"
+            for turn, before in zip(history, expected, strict=True):
+                effects = effects_of(turn, run, sandbox)
+                if before is not None and not effects.matches(before):
+                    return (
+                        f"in the search it would {_describe(before)}, in a new process {_describe(effects)}"
+                    )
             return ""
 
         try:

@@ -10,8 +10,8 @@ from everyway.language.code_timers import MAX_OUTLIVED
 from everyway.language.finding import Basis, Finding, assumption
 from everyway.support.naming import enumerated
 
-from .messages import Failure
-from .program import Event, Fired, History, Program, Requested, Started
+from .function_use import FunctionUse, describe_failure
+from .program import Event, Fired, History
 from .progress import Progress
 from .runtime.execution import Effects, ProcessRun
 
@@ -23,8 +23,7 @@ class Coverage:
         self.overlapping: set[NodeId] = set()
         """The nodes at which the process has had several requests at once."""
         self.has_timers = False
-        self._endings: dict[str, dict[str, None]] = {}
-        """For each function that has started, the exceptions that it has raised; "" stands for a normal return."""
+        self.functions = FunctionUse()
         self._is_retrieved: dict[str, bool] = {}
         """For each exception that has ended a task or a callback, whether code has ever retrieved it."""
         self._unmerged: dict[Any, History] = {}
@@ -35,14 +34,11 @@ class Coverage:
 
     def record_run(self, event: Event, run: ProcessRun) -> None:
         """Record how the functions and tasks of a run have ended."""
-        if isinstance(event, (Started, Requested)):
-            self._endings.setdefault(event.name if isinstance(event, Started) else event.request.method, {})
-        for name, outcome in run.outcomes:
-            ending = _exception(str(outcome), outcome.origin) if isinstance(outcome, Failure) else ""
-            self._endings.setdefault(name, {})[ending] = None
-        for name, origin, is_retrieved in run.task_failures():
-            text = _exception(name, origin)
-            self._is_retrieved[text] = self._is_retrieved.get(text, False) or is_retrieved
+        self.functions.record(event, run)
+        for task in run.ended_tasks():
+            if task.failure:
+                text = describe_failure(task.failure)
+                self._is_retrieved[text] = self._is_retrieved.get(text, False) or task.is_retrieved
 
     def record_step(self, effects: Effects, after: Progress) -> None:
         """Record a step and the state after it."""
@@ -59,18 +55,8 @@ class Coverage:
         """Record that a history could not be replayed in a fresh interpreter."""
         self._skipped_replays[reason] = None
 
-    def findings(self, id: NodeId, program: Program, *, runs_for_ever: bool) -> Iterator[Finding]:
-        """Yield what the search has not covered. With ``runs_for_ever``, functions are not expected to end."""
-        yield from program.memory.findings
-        for name, endings in self._endings.items():
-            if endings and "" not in endings:
-                text = f"{id}: {name} never returned; it raised {' or '.join(endings)}"
-                yield Finding("function-always-raises", text)
-            elif not endings and not runs_for_ever and not self.has_timers:
-                yield Finding("function-never-ended", f"{id}: {name} started, but never ended")
-        unused = [name for name in program.functions if name not in self._endings]
-        if unused and (program.make is None or len(unused) == len(program.functions)):
-            yield Finding("function-never-ran", f"{id}: {enumerated(unused)} never ran")
+    def findings(self, id: NodeId) -> Iterator[Finding]:
+        """Yield what the search has not covered."""
         if lost := [text for text, is_retrieved in self._is_retrieved.items() if not is_retrieved]:
             text = f"{id}: a background task or callback raised {' or '.join(lost)}, and no code noticed"
             yield Finding("exception-never-retrieved", text)
@@ -92,7 +78,3 @@ class Coverage:
                 "timers-approximated",
                 f"{id} fires {MAX_OUTLIVED} timers in a row; a timer that outlives them may fire earlier than it can",
             )
-
-
-def _exception(name: str, origin: str) -> str:
-    return f"{name} ({origin})" if origin else name

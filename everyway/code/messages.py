@@ -18,7 +18,7 @@ from attrs import field, frozen, has
 from everyway.inspection.attributes import attributes_of, is_frozen, is_immutable
 from everyway.inspection.places import error_place
 from everyway.language import Message, ModelError, NodeId, did_you_mean
-from everyway.support.errors import PlacedError
+from everyway.support.errors import EverywayError, PlacedError
 from everyway.support.naming import enumerated, order_key, shown
 
 from .programming_errors import PROGRAMMING_ERRORS, describe_error, origin_of
@@ -214,19 +214,20 @@ class Failure(_Exact):
         return made
 
 
-def answer(outcome: Any, place: str) -> Result | Failure:
-    """Return the answer message for a method's return value or exception."""
-    if not isinstance(outcome, BaseException):
-        return Result(encode_value(outcome, f"{place} returns"))
-    args = tuple(_encode_or_name(value) for value in outcome.args)
+def result_of(value: Any, method: str) -> Result:
+    """Return the answer message for a method's return value."""
+    return Result(encode_value(value, f"{method} returns"))
+
+
+def failure_of(error: BaseException) -> Failure:
+    """Return the answer message for an exception that a method has raised."""
+    args = tuple(_encode_or_name(value) for value in error.args)
     try:
-        whole = encode_value(outcome, place)
+        whole = encode_value(error, "")
     except ModelError:  # its class is local, or its constructor takes other arguments
         whole = None
-    is_mistake = isinstance(outcome, PROGRAMMING_ERRORS) and outcome.__traceback__ is not None
-    return Failure(
-        type(outcome), args, whole, origin_of(outcome), describe_error(outcome) if is_mistake else ""
-    )
+    traceback = describe_error(error) if isinstance(error, PROGRAMMING_ERRORS) else ""
+    return Failure(type(error), args, whole, origin_of(error), traceback)
 
 
 def _encode_or_name(argument: Any) -> Any:
@@ -254,12 +255,12 @@ def method_of(target: Any, request: Request) -> Callable[..., Any]:
 
 @contextmanager
 def at_node(id: NodeId, code: Any) -> Iterator[None]:
-    """Prefix each ``ModelError`` of the block with the name of the code and its node."""
+    """Prefix each ``EverywayError`` of the block with the name of the code and its node."""
     try:
         yield
     except PlacedError:
         raise
-    except ModelError as error:
+    except EverywayError as error:
         raise PlacedError(
             f"{getattr(code, '__name__', code)} (at node {id}): {error}",
             code=error.code,

@@ -79,7 +79,6 @@ class Postgres(Engine):
         template = template_for(self.url, self.schema)
         self.observed.reads_clock |= template.observed.reads_clock
         self.observed.generates_ids |= template.observed.generates_ids
-        self.observed.bypasses_row_security |= template.observed.bypasses_row_security
         return template
 
 

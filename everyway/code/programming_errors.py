@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import ast
+import re
 import traceback
 from functools import lru_cache
 from pathlib import Path
 from types import FrameType
 
 from everyway.inspection.ownership import Owner, owner_of
-from everyway.inspection.places import place_of
+from everyway.inspection.places import error_place, place_of
 from everyway.inspection.source import current_source
+from everyway.language import ModelError
 
 PROGRAMMING_ERRORS = (
     TypeError,
@@ -50,6 +52,26 @@ def describe_error(error: BaseException) -> str:
         for frame, line in frames[-MAX_FRAMES:]
     ]
     return f"{text}. Traceback: {' > '.join(calls)}"
+
+
+def refuse_misuse(error: BaseException) -> None:
+    """Raise ``ModelError`` if an exception shows that the code uses nodes or the event loop in an unsupported way."""
+    if isinstance(error, TypeError) and _CONTEXT_ERROR.search(str(error)):
+        raise ModelError(
+            f"opens something at another node that lasts over several calls, such as a transaction "
+            f"({origin_of(error)}).\n"
+            f"Each call is atomic and has one answer: put the transaction into one method of an adapter.",
+            place=error_place(error),
+        )
+    if isinstance(error, RuntimeError) and "cannot be called from a running event loop" in str(error):
+        raise ModelError(
+            f"{origin_of(error)}, starts an event loop of its own.\nGive the process the async def function itself.",
+            place=error_place(error),
+        )
+
+
+_CONTEXT_ERROR = re.compile("coroutine.*context manager|__aiter__.*coroutine")
+"""Matches Python's errors for ``with``, ``async with`` and ``async for`` applied to a coroutine."""
 
 
 def is_caught_blindly(error: BaseException, frame: FrameType) -> bool:

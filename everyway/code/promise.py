@@ -7,6 +7,7 @@ from typing import Any, Self
 from everyway.invariants.machinery.property import Broken, Property, broken, every_step
 from everyway.language import Action, UsageError, World
 from everyway.language.copying import with_fields
+from everyway.language.node import Server
 
 from .messages import Failure
 
@@ -38,8 +39,9 @@ def no_mistakes(_before: World, action: Action, after: World) -> bool | Broken:
     if action.node is None:
         return True
     node = after[action.node]
-    mistakes = getattr(node, "mistakes", None) if isinstance(node, ReportsErrors) else None
-    if mistakes is None:  # a service or a database
+    if isinstance(node, Server):
+        mistakes = getattr(node, "mistakes", ())
+    else:  # a service or a database
         failures = [one.message for one in action.sent if isinstance(one.message, Failure)]
         mistakes = [(failure.kind, failure.traceback) for failure in failures if failure.traceback]
     for kind, text in mistakes:

@@ -30,9 +30,10 @@ SPIN_CHECK_INTERVAL = 10_000
 Successors = tuple[tuple[Effects, Progress], ...]
 
 
-def effects_of(run: ProcessRun, turn: Turn) -> Effects:
+def effects_of(turn: Turn, run: ProcessRun, sandbox: Sandbox) -> Effects:
     """Repeat a recorded step, and return its effects."""
-    run.take(turn)
+    with sandbox.traced():
+        run.take(turn)
     effects = run.effects()
     run.commit(turn)
     return effects
@@ -192,7 +193,7 @@ class Runner:
         if call_key in self._confirmed:
             return
         with confirming(self._confirmed, call_key):
-            again = with_run(self.program, id, progress.history, lambda run, _: effects_of(run, turn))
+            again = with_run(self.program, id, progress.history, partial(effects_of, turn))
             if set_order_was_used(keep=True) and not again.matches(effects):
                 raise ModelError(
                     f"depends on the order in which it iterates over a set, which Python does not define: in one order "

@@ -2,33 +2,37 @@
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import inspect
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections import deque
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Self
 
 from attrs import field, frozen
 
-from everyway.inspection.attributes import is_immutable
+from everyway.inspection.attributes import attributes_of, instance_dict, is_immutable
+from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language import Message, ModelError, Node, NodeId, Process, UsageError, durable, on
-from everyway.language.finding import Finding
+from everyway.language.finding import Finding, assumption
 from everyway.language.step import Step
-from everyway.support.address_space import raise_if_out_of_memory
 from everyway.support.naming import shown, spaced
 
 from .captions import changed_fields
 from .choices import Choices, each_execution, use_choices
 from .choices import pick as pick
-from .messages import Request, answer, at_node, method_of
+from .facade import Facade
+from .messages import Request, at_node, failure_of, method_of, result_of
+from .process import coverages_of
+from .programming_errors import refuse_misuse
 from .promise import ReportsErrors
-from .runtime.event_loop import ControlledLoop
 from .runtime.sandbox import Sandbox, run_sandboxed
+from .service_call import ServiceCall
 from .state.locations import Cache
 from .state.memory import Memory, describe_change
 from .state.snapshot import ValueSnapshot
-
-_ATOMIC = "but a service answers at once and no other call comes in between; as a process(...)"
+from .unseen_memory import unseen_memory
 
 
 class ServiceState:
@@ -51,6 +55,37 @@ class ServiceState:
         """Return a deep copy of the object."""
         return copy.deepcopy(self._value)
 
+    def read(self, name: str) -> Any:
+        """Return a copy of an attribute of the object."""
+        attributes = instance_dict(self._value) or {}
+        if name in attributes and not hasattr(self.kind, name):
+            return copy.deepcopy(attributes[name])
+        return getattr(self.copy(), name)
+
+    def holds(self, value: Any) -> bool:
+        """Return whether a value is the object itself, or one of its empty containers, which serves as no constant."""
+        parts = [one for _, one in attributes_of(self._value) if isinstance(one, (list, dict, set, deque))]
+        return any(value is one for one in (self._value, *(one for one in parts if not one)))
+
+    def require_faithful_copy(self, outside: Memory) -> None:
+        """Raise ``ModelError`` if the calls that have worked on copies may behave differently on the object itself."""
+        snapshot = ValueSnapshot({}, self.history)
+        if snapshot.of(self._value) != self._snapshot or ServiceState(self.copy(), self.history) != self:
+            raise ModelError(
+                "differs from its deep copy, or shares something with it, such as a closure or a list's bound method.\n"
+                "Each call works on a copy. Keep the state in plain attributes, and use methods instead of closures."
+            )
+        for value in snapshot.visited:
+            kind: Any = type(value)
+            is_marker = kind is object or (
+                kind.__eq__ is object.__eq__ and owner_of_class(kind) is Owner.USER
+            )
+            if is_marker and id(value) in outside.known:
+                raise ModelError(
+                    f"holds a global {kind.__name__} that is compared by identity, but each call works on a "
+                    f"copy.\nUse an Enum, a sentinel or a frozen dataclass for a constant."
+                )
+
     def __eq__(self, other: object) -> bool:
         return self is other or (isinstance(other, ServiceState) and self._snapshot == other._snapshot)
 
@@ -62,6 +97,18 @@ class ServiceState:
 
     def __repr__(self) -> str:
         return f"<{self}>"
+
+    @property
+    def kind(self) -> type:
+        """The object's class."""
+        return type(self._value)
+
+    @property
+    def attribute_names(self) -> list[str]:
+        """The names of the object's data, including the defaults in its class."""
+        members = inspect.getmembers_static(self._value, lambda member: not hasattr(member, "__get__"))
+        names = {name for name, _ in (*members, *attributes_of(self._value))}
+        return sorted(name for name in names if not name.startswith("__"))
 
     @property
     def fields(self) -> dict[str, Any]:
@@ -85,10 +132,12 @@ class _OuterMemory:
     """The memory outside services, which they may read but not change. All instances compare equal."""
 
     _is_compared_exactly = True
-    __slots__ = ("memory",)
+    __slots__ = ("delayed", "memory")
 
     def __init__(self) -> None:
         self.memory = Memory()
+        self.delayed: set[str] = set()
+        """The methods that have begun with a sleep."""
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, _OuterMemory)
@@ -103,8 +152,8 @@ class _OuterMemory:
         return "<surroundings>"
 
 
-@frozen
-class Service(ReportsErrors, Process):
+@frozen(cache_hash=True)
+class Service(Facade, ReportsErrors, Process):
     """A node that answers each request atomically, and whose state survives a crash."""
 
     state: ServiceState = durable()
@@ -114,12 +163,13 @@ class Service(ReportsErrors, Process):
     @on(Request)
     def serve(self, request: Request) -> Iterator[Step]:
         """Call the method once for each combination of ``pick`` results."""
-        memory, [kind] = self._surroundings.memory, self._runs()
+        memory, kind = self._surroundings.memory, self.state.kind
         with at_node(self.id, kind):
             memory.add(kind, f"an attribute of the class {kind.__name__}")
             results = list(
                 each_execution(lambda choices: run_sandboxed(memory, partial(self._call, request, choices)))
             )
+            self.state.require_faithful_copy(memory)
         for state, message in results:
             yield self.become(state=state).answer(message).named(f"answer {message}")
 
@@ -127,20 +177,24 @@ class Service(ReportsErrors, Process):
         """Return the state after a call, and the answer."""
         target = self.state.copy()
         method = method_of(target, request)
+        call = ServiceCall(target, request.method, sandbox)
         choices.restart()
         use_choices(choices)
+        message: Message
         try:
             with sandbox.traced():
-                outcome = _run_to_completion(request.on(method, {}), sandbox)
-        except ModelError:
-            raise
-        except Exception as error:
-            raise_if_out_of_memory(error)
-            outcome = error
+                value = call.run(partial(request.on, method, {}))
+        except (Exception, asyncio.CancelledError) as error:
+            refuse_misuse(error)
+            sandbox.report_exception(error)
+            message = failure_of(error)
+        else:
+            message = result_of(value, request.method)
         sandbox.check()
         sandbox.check_awaited()
         self._refuse_outside_state(sandbox)
-        message = answer(outcome, request.method)
+        if call.begins_with_delay:
+            self._surroundings.delayed.add(call.name)
         return ServiceState(target, (*self.state.history, (request, choices.made))), message
 
     def _refuse_outside_state(self, sandbox: Sandbox) -> None:
@@ -156,22 +210,47 @@ class Service(ReportsErrors, Process):
                     code="impure",
                 )
             sandbox.assume(
-                "library-state-reset", f"{self.id} changes {where}, which was reset after each call"
+                "library-state-reset",
+                f"{self.id} changes {where}, which was reset after each call; make it a `process`, "
+                f"or fill a cache by calling the library before the check",
             )
 
-    def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterable[Finding]:
-        return self._surroundings.memory.findings
+    def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterator[Finding]:
+        yield from self._surroundings.memory.findings
+        if any(coverage.has_timers for coverage in coverages_of(nodes)):
+            for name in sorted(self._surroundings.delayed):
+                yield assumption(
+                    "service-sleep-skipped",
+                    f"{name} sleeps while other timers may run, but a service answers at once; "
+                    f"remove the sleep, or make it a `process`",
+                )
+
+    def _findings_about(self, promises: Sequence[Any]) -> Iterator[Finding]:
+        return unseen_memory(
+            promises, lambda _, value: self.state.holds(value), f'read world["{self.id}"] instead'
+        )
 
     def _runs(self) -> tuple[type]:
-        return (type(self.state.copy()),)
+        return (self.state.kind,)
 
     def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
         return _format_fields(changed_fields(before.state.fields, self.state.fields)), ""
 
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("_"):
-            raise AttributeError(name)
-        return getattr(self.state.copy(), name)
+    def _read(self, name: str) -> Any:
+        if name == "__class__":
+            return self.state.kind
+        if name == "id" and not hasattr(self.state.copy(), name):
+            return self.id
+        return self.state.read(name)
+
+    def _part_names(self) -> list[str]:
+        return self.state.attribute_names
+
+    def _part(self, name: str) -> Any:
+        try:
+            return self.state.read(name)
+        except AttributeError:  # a call has deleted it
+            return None
 
     def __str__(self) -> str:
         return str(self.state)
@@ -187,7 +266,7 @@ def service(fake: Any) -> Service:
     ...         return pick(200, 402)
     >>> stripe = service(Stripe())
 
-    Each call is atomic, and the object's state survives a crash. Properties read its attributes:
+    Each call is atomic, and the object's state survives a crash. Promises read its attributes:
     ``world["stripe"].charges``.
 
     Args:
@@ -199,39 +278,5 @@ def service(fake: Any) -> Service:
     try:
         state.copy()
     except Exception as error:
-        raise UsageError(
-            f"{type(state._value).__name__} holds something that cannot be copied: {error}."
-        ) from None
+        raise UsageError(f"{state.kind.__name__} holds something that cannot be copied: {error}.") from None
     return Service(state=state)
-
-
-def _run_to_completion(outcome: Any, sandbox: Sandbox) -> Any:
-    """Return a method's result, running it to completion if it is a coroutine. Timers fire immediately."""
-    if not inspect.iscoroutine(outcome):
-        return outcome
-    loop, name = ControlledLoop(sandbox), outcome.__qualname__.rpartition("<locals>.")[2]
-    try:
-        loop.open()
-        task = loop.create_task(outcome)
-        callbacks = loop.run()
-        if loop.timers and not task.done():
-            sandbox.assume("service-sleep-skipped", f"{name} sleeps, {_ATOMIC} it would take that time")
-        elif callbacks > 1:
-            sandbox.assume("service-yield-skipped", f"{name} yields to the event loop, {_ATOMIC} one could")
-        while not task.done() and loop.timers:
-            loop.begin_step()
-            loop.fire(loop.due()[0], at_once=False)
-            loop.run()
-        if task.done() and (loop.tasks or loop.timers):
-            sandbox.assume(
-                "service-task-dropped",
-                f"{name} leaves a task or a timer behind, which never runs in a service; as a process(...) it would",
-            )
-    finally:
-        loop.close()
-    if not task.done():
-        raise ModelError(
-            "waits for something other than time, but a service answers at once.\n"
-            "Code that calls other nodes must be a process(...)."
-        )
-    return task.result()

@@ -6,6 +6,7 @@ import inspect
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from types import FunctionType
 from typing import Any
 
 from everyway.inspection.classes import with_subclasses
@@ -60,12 +61,17 @@ def _known_names(system: System | Shared) -> Iterator[str]:
         yield from inherited_action_names(type(system))
         return
     yield "timeouts"
+    runs_code = any(node._runs() for node in system.start.values())
+    if runs_code:
+        yield from (function.__name__ for function in system.code.functions)
     messages = message_types(system.node_classes)
     used = (type(system.protocol), *system.node_classes, *messages)
     classes = {base for kind in used for base in kind.__mro__}
     modules = {kind.__module__ for kind in classes} - {"builtins"}
     for module in modules & sys.modules.keys():
-        classes.update(one for one in vars(sys.modules[module]).values() if issubclass(type(one), type))
+        values = vars(sys.modules[module]).values()
+        classes.update(one for one in values if issubclass(type(one), type))
+        yield from (one.__name__ for one in values if runs_code and type(one) is FunctionType)
     classes.update(one for one in with_subclasses(Node, Message) if one.__module__ in modules)
     for kind in classes:
         if issubclass(kind, Node):

@@ -136,10 +136,11 @@ class StateParts:
     def names(self) -> list[str]:
         """Return one name for each part, without ``len``. Nodes of one class share theirs, which preserves symmetry."""
         counts = Counter(map(type, self.nodes))
-        owners = {
-            node.id if counts[type(node)] == 1 else type(node).__name__: type(node) for node in self.nodes
-        }
-        fields = [f"{owner}.{name}" for owner, kind in owners.items() for name in _field_names(kind)]
+        fields = dict.fromkeys(
+            f"{node.id if counts[type(node)] == 1 else type(node).__name__}.{name}"
+            for node in self.nodes
+            for name in node._part_names()
+        )
         return [*fields, *self.layout.places, *self.observers, *self.message_names()]
 
     def message_names(self) -> list[str]:
@@ -150,9 +151,7 @@ class StateParts:
     def owners(self, name: str) -> list[str]:
         """Return the nodes that have a part."""
         owner, _, field = name.rpartition(".")
-        return [
-            node.id for node in self.nodes if owner in names_for(node) and field in _field_names(type(node))
-        ]
+        return [node.id for node in self.nodes if owner in names_for(node) and field in node._part_names()]
 
     def measure(self, name: str) -> Measure:
         """Return the measure of a part. A part that this instance of the model lacks has the size 0."""
@@ -277,7 +276,7 @@ def _field_names(kind: type) -> list[str]:
 
 
 def _read_node(name: str, field: str, world: Any) -> list[Any]:
-    return [getattr(world[name], field, None)]  # a node may become one of another class
+    return [world[name]._part(field)]
 
 
 def _read_messages(kind: type, field: str, world: Any) -> list[Any]:

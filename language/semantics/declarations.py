@@ -112,7 +112,7 @@ def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId
             )
         named[name] = with_fields(with_interned_functions(node), {"id": name})
         check_hashable(named[name], lambda: place)  # noqa: B023  called at once
-    return named
+    return {name: node._among(named.values()) for name, node in named.items()}
 
 
 @about_member("in_flight")

@@ -2,14 +2,17 @@
 
 import asyncio
 import sqlite3
+import time
+from contextlib import suppress
 from functools import partial
 
 import pytest
 from attrs import frozen
-from database_cases import SqliteSql
+from database_cases import SqliteSql, last_result
 
 from everyway import ModelError, Outcome, Protocol, always, check, possible
-from everyway.code import client, sqlite
+from everyway.code import client, pick, sqlite
+from everyway.code.databases.clock_use import depends_on_clock
 
 SCHEMA = """
 CREATE TABLE accounts (name TEXT PRIMARY KEY, balance INTEGER NOT NULL CHECK (balance >= 0));
@@ -244,7 +247,8 @@ CREATE TRIGGER stamp AFTER DELETE ON plain BEGIN INSERT INTO stamped VALUES (dat
     [
         (["INSERT INTO plain VALUES (date('2020-01-01'))"], []),
         (["INSERT INTO stamped DEFAULT VALUES"], ["database-clock-still"]),
-        (["SELECT * FROM today"], ["database-clock-still"]),
+        (["SELECT * FROM today"], ["database-clock-compared"]),
+        (["DELETE FROM stamped", "SELECT 1 WHERE date('now') > '2001'"], ["database-clock-compared"]),
         (["INSERT INTO plain VALUES (1)", "DELETE FROM plain"], ["database-clock-still"]),
         (["INSERT INTO plain VALUES (randomblob(4))"], ["database-ids-fixed"]),
     ],
@@ -257,9 +261,93 @@ def test_the_verdict_states_its_assumptions_about_the_sql(statements, codes):
 def test_a_promise_that_reads_the_clock_counts_too():
     dated = always(lambda world: bool(world["db"].query("SELECT * FROM today")), name="dated")
     assert findings({"a": running("SELECT 1"), "db": sqlite(SqliteSql, TIMED)}, dated) == {
-        "database-clock-still": "the SQL of db reads the clock, which stood still at 2000-01-01 00:00:00 UTC, so "
-        "nothing ever expired or became due"
+        "database-clock-compared": "the SQL of db depends on the clock, which stood still, so nothing ever expired or "
+        "became due; pass the time as a parameter"
     }
+
+
+@pytest.mark.parametrize(
+    ("sql", "expected"),
+    [
+        ("UPDATE t SET n = n - 1, at = now() + interval '1 min' WHERE n > 0", False),
+        (
+            "INSERT INTO t VALUES (1, datetime('now')) ON CONFLICT (n) DO UPDATE SET at = CURRENT_TIMESTAMP",
+            False,
+        ),
+        ("UPDATE t SET n = (SELECT max(n) FROM t), at = extract(epoch FROM now())", False),
+        ("CREATE TABLE t (at real DEFAULT (julianday('now') - 2440587.5), n int CHECK (n > 0))", False),
+        ("CREATE TRIGGER stamps BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION stamp()", False),
+        ("SELECT * FROM t ORDER BY at -- not now()", False),
+        ("SELECT now()", True),
+        ('DELETE FROM t WHERE at < "current_timestamp"()', True),
+        ("DELETE FROM t WHERE at < unixepoch() - 30", True),
+        ("DELETE FROM t WHERE at < strftime('%s')", True),
+        ("UPDATE t SET is_due = now() >= at", True),
+        ("UPDATE t SET tokens = min(10, tokens + at - strftime('%s', 'now'))", True),
+        ("UPDATE t SET n = CASE WHEN age(at) = '0' THEN 1 END", True),
+        ("INSERT INTO t VALUES (1) ON CONFLICT (n) DO UPDATE SET n = 2 WHERE t.at < now()", True),
+        ("SELECT expire()", True),
+        ("SELECT * FROM due", True),
+    ],
+)
+def test_only_sql_that_stores_the_time_is_independent_of_the_clock(sql, expected):
+    schema = """
+        CREATE FUNCTION stamp() RETURNS trigger AS $$ BEGIN NEW.at = now(); RETURN NEW; END $$ LANGUAGE plpgsql;
+        CREATE FUNCTION public.expire() RETURNS void AS 'DELETE FROM t WHERE at < now()' LANGUAGE sql;
+        ALTER FUNCTION public.expire() OWNER TO app;
+        CREATE VIEW late AS SELECT * FROM t WHERE at < now();
+        CREATE VIEW due AS SELECT * FROM late;
+    """
+    assert depends_on_clock(schema, [sql]) == expected
+
+
+def test_random_ids_are_not_in_the_order_of_their_creation():
+    db = sqlite(SqliteSql, "CREATE TABLE events (id DEFAULT (randomblob(16)), n)")
+    inserts = [f"INSERT INTO events (n) VALUES ({n})" for n in range(3)]
+    assert last_result(db, *inserts, "SELECT n FROM events ORDER BY id") == [(2,), (1,), (0,)]
+
+
+async def leave_a_task():
+    async def expire():
+        await asyncio.sleep(30)
+
+    asyncio.create_task(expire())  # noqa: RUF006
+
+
+async def leave_a_timer():
+    asyncio.get_running_loop().call_later(30, list)
+
+
+async def read_the_loop_time():
+    return asyncio.get_running_loop().time() < 0
+
+
+async def read_the_clock():
+    return time.time() < 0
+
+
+async def choose():
+    return pick(True, True)
+
+
+@pytest.mark.parametrize(
+    ("effect", "says"),
+    [
+        (leave_a_task, "run leaves a task behind"),
+        (leave_a_timer, "run starts a timer"),
+        (read_the_loop_time, "run asks the event loop for the time"),
+        (read_the_clock, r"calls time.time\(\)"),
+        (choose, r"run calls pick\(\)"),
+    ],
+)
+def test_a_call_with_more_than_one_step_or_result_is_refused(effect, says):
+    class Careless(SqliteSql):
+        async def run(self, sql):
+            with suppress(Exception):
+                await effect()
+
+    with pytest.raises(ModelError, match=says):
+        findings({"a": running("SELECT 1"), "db": sqlite(Careless, TIMED)})
 
 
 def test_calls_that_await_on_one_connection_are_not_serializable():
@@ -306,7 +394,7 @@ def test_a_crash_of_the_database_resets_the_adapter_and_keeps_the_rows():
 
 
 @pytest.mark.parametrize(
-    "read", [lambda db: db.accounts, lambda db: db["accounts"], lambda db: db.balances()]
+    "read", [lambda db: db.accounts, lambda db: db["accounts"], lambda db: db.balances(), lambda db: db.state]
 )
 def test_a_promise_that_reads_a_database_without_query_gets_advice(read):
     with pytest.raises(Exception, match=r'A promise reads a database with SQL: world\["db"\].query\("SELECT'):

@@ -6,10 +6,7 @@ from collections import OrderedDict, deque
 from functools import partial
 
 import pytest
-from shop import Nodes, ends
-
-from everyway import always, check
-from everyway.code import client, service
+from shop import ends
 
 
 async def one(agent):
@@ -103,38 +100,3 @@ def test_a_loop_raises_if_it_continues_after_its_collection_has_changed(names, c
 
     results = {result for result, *_ in ends((one, other), once, twice, shared=[("names", names)])}
     assert results == ({None, RuntimeError} if continues else {None})
-
-
-async def nothing(): ...
-
-
-async def leave_a_task():
-    asyncio.create_task(asyncio.sleep(1))  # noqa: RUF006
-
-
-async def take_a_free_lock():
-    async with asyncio.Lock():
-        pass
-
-
-@pytest.mark.parametrize(
-    ("switch", "codes"),
-    [
-        (nothing, []),
-        (take_a_free_lock, []),
-        (lambda: asyncio.sleep(0), ["service-yield-skipped"]),
-        (lambda: asyncio.gather(nothing()), ["service-yield-skipped"]),
-        (lambda: asyncio.sleep(1), ["service-sleep-skipped"]),
-        (leave_a_task, ["service-yield-skipped", "service-task-dropped"]),
-    ],
-)
-def test_a_service_that_is_not_atomic_is_an_assumption(switch, codes):
-    class Stock:
-        async def take(self):
-            await switch()
-
-    async def buy(stock):
-        await stock.take()
-
-    model = Nodes(lambda: {"a": client(buy, stock="stock"), "stock": service(Stock)})
-    assert [one.code for one in check(model, always(lambda _: True, name="true")).assumptions] == codes

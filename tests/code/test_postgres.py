@@ -4,6 +4,8 @@ from functools import partial
 
 import pytest
 from attrs import frozen
+from database_cases import PostgresSql
+from shop import Nodes
 
 from everyway import ModelError, Protocol, check, possible
 from everyway.code import client, postgres
@@ -123,8 +125,8 @@ def test_the_adapters_own_sql_determines_the_result():
     assert result(take_too_much) == (psycopg.errors.CheckViolation, [(1, "ann", 1)])
     assert result(forget) == (1, [(1, "ann", 1)])
     one, other = result(visit_twice)[0]
-    assert one == (f"{'0' * 8}-0000-0000-0000-{1:012}", True)
-    assert other == (f"{'0' * 8}-0000-0000-0000-{2:012}", True)
+    assert one == ("00000000-0000-0000-ffff-ffffffffffff", True)
+    assert other == ("00000000-0000-0000-ffff-fffffffffffe", True)
     with pytest.raises(ModelError, match='relation "acounts" does not exist'):
         result(misspelt)
 
@@ -154,7 +156,7 @@ async def serializable(url):
     [
         (open_one, 2, None, []),
         (open_one, 2, serializable, []),
-        (visit_twice, 1, serializable, ["database-clock-still", "database-ids-fixed"]),
+        (visit_twice, 1, serializable, ["database-clock-compared", "database-ids-fixed"]),
         (forget, 1, serializable, ["database-writes-rolled-back"]),
     ],
 )
@@ -168,3 +170,25 @@ def test_the_verdict_states_what_it_assumes(customer, count, connect, codes):
         Customers(), [possible(lambda world: bool(world["c0"].results), name="ends")], deadlock=False
     )
     assert [one.code for one in report.findings if one.code.startswith("database-")] == codes
+
+
+@pytest.mark.parametrize(
+    ("statements", "codes"),
+    [
+        (["TABLE t"], ["database-row-security"]),
+        (["SET LOCAL ROLE app", "TABLE t"], []),
+        (["SET ROLE app", "INSERT INTO t DEFAULT VALUES"], ["database-clock-still"]),
+    ],
+)
+def test_row_security_needs_a_role_and_a_stored_time_needs_nothing(statements, codes):
+    schema = """
+        CREATE ROLE app; CREATE TABLE t (at timestamptz DEFAULT CURRENT_TIMESTAMP); GRANT ALL ON t TO app;
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY everything ON t USING (true)
+    """
+
+    async def run(db):
+        await db.run(*statements)
+
+    model = Nodes(lambda: {"a": client(run, db="db"), "db": postgres(PostgresSql, schema)})
+    report = check(model, possible(lambda world: bool(world["a"].results), name="ends"), deadlock=False)
+    assert [one.code for one in report.findings] == codes

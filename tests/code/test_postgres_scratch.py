@@ -148,7 +148,7 @@ def test_a_schema_from_pg_dump_works_and_sees_one_clock():
     query = """SELECT a = '2000-01-01 00:00+00' AND a = b AND a = c AND a = e AND a = CURRENT_TIMESTAMP(3)
         AND d = CURRENT_DATE AND age(d) = '0' AND status = 'now',
         word, right(one::text, 1), right(two::text, 1) FROM t"""
-    first, second = (True, "CURRENT_TIMESTAMP", "1", "2"), (True, "CURRENT_TIMESTAMP", "3", "4")
+    first, second = (True, "CURRENT_TIMESTAMP", "f", "e"), (True, "CURRENT_TIMESTAMP", "d", "c")
     assert db.query(query) == [first]
     assert last_result(db, "INSERT INTO t DEFAULT VALUES", query) == [first, second]
     assert db.query("TABLE seeds") == [("a;\n\\b",)]

@@ -10,9 +10,11 @@ import random
 import site
 import socket
 import sqlite3
+import struct
 import sys
 import threading
 import types
+import typing
 import weakref
 from contextlib import closing
 
@@ -329,11 +331,52 @@ def test_a_library_that_reads_a_clock_is_an_assumption_unless_it_keeps_a_real_ti
         return started > 0
 
     assert [finding.text for finding in check(Trade((logs,))).assumptions] == [
-        "clocklib reads the clock, which stood still, so nothing in it expired",
-        "clocklib calls time.time_ns(); only one result of that was explored",
+        "clocklib reads the clock, which stood still",
+        "clocklib calls time.time_ns(), and only one result of that was explored; give the code a fake in its place, "
+        "as in process(pay, name_of_the_global=Fake())",
     ]
     with pytest.raises(ModelError, match=r"clocklib calls time.time_ns\(\) and keeps the result"):
         check(Trade((keeps,)))
+
+
+@pytest.mark.parametrize(
+    ("expression", "outcome"),
+    [
+        ("time.monotonic() - started", Outcome.HOLDS),
+        ("f'{(time.time() - started) * 1000:.1f} ms'", Outcome.HOLDS),
+        ("time.monotonic() - started >= 10", Outcome.UNKNOWN),
+        ("max(0, started + 10 - time.monotonic())", Outcome.UNKNOWN),
+        ("int(time.time()) > 4e9", Outcome.UNKNOWN),
+        ("time.time_ns() > 4e18", Outcome.UNKNOWN),
+    ],
+)
+def test_a_library_may_measure_the_stopped_time_but_not_compare_it(expression, outcome):
+    library = installed(
+        "timinglib", f"import time\ndef use():\n    started = time.monotonic()\n    return {expression}"
+    )
+
+    async def sell(shop):
+        library.use()
+        await shop.sell()
+
+    assert check(Trade((sell,)), always(lambda world: True, name="anything")).outcome is outcome
+
+
+class Point(typing.NamedTuple):
+    x: int
+
+
+HEADER = struct.Struct("i")
+
+
+def test_common_constants_are_not_taken_for_opaque_state():
+    log = pytest.importorskip("structlog").get_logger()
+
+    async def sell(shop):
+        log.info("sold", size=HEADER.size, x=Point(1).x)
+        await shop.sell()
+
+    assert check(Trade((sell,)), always(lambda world: True, name="anything")).findings == ()
 
 
 @pytest.mark.parametrize("user", ["process", "adapter"])

@@ -118,26 +118,6 @@ def test_errors_that_are_handled_by_name_or_declared_are_not_violations():
         client(directly).may_raise("AttributeError")
 
 
-def test_functions_that_never_return_or_never_run_get_notices():
-    async def careless(shop):
-        await shop.fail()
-
-    async def unused(shop): ...
-
-    async def ask(agent):
-        with suppress(LookupError):
-            await agent.careless()
-
-    findings = check(Trade((ask,), (careless, unused)), anything).findings
-    assert [(one.code, re.sub(r"\d+", "N", one.text)) for one in findings] == [
-        (
-            "function-always-raises",
-            "agent: careless never returned; it raised LookupError (test_programming_errors.py, line N)",
-        ),
-        ("function-never-ran", "agent: unused never ran"),
-    ]
-
-
 def synchronous(shop):
     if shop.sell():
         shop.note("sold")

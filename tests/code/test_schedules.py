@@ -7,7 +7,7 @@ import anyio
 import pytest
 from shop import Nodes, Shop, Trade, ends
 
-from everyway import Faults, Outcome, System, always, at_most, check
+from everyway import Faults, Outcome, System, always, at_most, check, eventually
 from everyway.code import client, process, service, worker
 from everyway.explorer import Exploration
 
@@ -227,10 +227,40 @@ def test_the_timers_of_a_crashed_process_do_not_stop_time():
     protocol = Nodes(
         lambda: {"a": worker(tick, shop="shop"), "b": worker(late, shop="shop"), "shop": service(Shop)}
     )
-    report = check(protocol, always(lambda world: True, name="anything"), crashes=at_most(1, "a"))
-    assert [finding.code for finding in report.findings] == ["workers-start-together"]
     worlds = Exploration(System(protocol, Faults(crashes=at_most(1, "a")))).run().states
     assert any(world["shop"].sold and not world["a"].results for world in worlds)
+
+
+def noting_after(seconds):
+    async def note(shop):
+        await asyncio.sleep(seconds)
+        await shop.note(str(seconds))
+
+    return note
+
+
+def test_several_workers_start_at_any_time():
+    workers = {f"w{seconds}": worker(noting_after(seconds), shop="shop") for seconds in (1, 2)}
+    protocol = Nodes(lambda: workers | {"shop": service(Shop)})
+    logs = {world["shop"].log for world in Exploration(System(protocol)).run().states}
+    assert logs == {(), ("1",), ("2",), ("1", "2"), ("2", "1")}
+    both_note = eventually(lambda world: len(world["shop"].log) == 2, name="both note")
+    assert check(protocol, both_note).outcome is Outcome.HOLDS
+
+
+def test_the_only_worker_starts_no_later_than_any_client():
+    protocol = Nodes(
+        lambda: {
+            "worker": worker(noting_after(1), shop="shop"),
+            "user": client(noting_after(2), shop="shop"),
+            "shop": service(Shop),
+        }
+    )
+    assert {world["shop"].log for world in Exploration(System(protocol)).run().states} == {
+        (),
+        ("1",),
+        ("1", "2"),
+    }
 
 
 def test_a_counterexample_is_replayed_although_each_system_makes_its_own_objects():

@@ -3,9 +3,11 @@
 import asyncio
 import copyreg
 import threading
+from contextlib import suppress
 
 import pytest
 from attrs import frozen
+from shop import Nodes
 
 from everyway import Faults, ModelError, Outcome, Protocol, UsageError, always, check, possible
 from everyway.code import client, pick, service
@@ -121,6 +123,133 @@ async def waits(bank):
 def test_model_errors_are_named(customer, says):
     with pytest.raises(ModelError, match=says):
         check(Payment(customer))
+
+
+async def later():
+    await asyncio.sleep(30)
+
+
+class Queue:
+    """Its methods use the event loop in different ways."""
+
+    size = 0
+
+    async def takes_a_free_lock(self):
+        async with asyncio.Lock():
+            self.size += 1
+
+    async def yields_first(self):
+        await asyncio.sleep(0)
+        self.size += 1
+
+    async def sleeps_first(self):
+        await asyncio.sleep(1)
+        self.size += 1
+
+    async def yields_after_reading(self):
+        if not self.size:
+            await asyncio.sleep(0)
+            self.size += 1
+
+    async def sleeps_twice(self):
+        await asyncio.sleep(1)
+        size = self.size
+        await asyncio.sleep(1)
+        self.size = size + 1
+
+    async def leaves_a_task(self):
+        asyncio.create_task(later())  # noqa: RUF006
+
+    def leaves_a_task_without_async(self):
+        asyncio.create_task(later())  # noqa: RUF006
+
+    def leaves_a_timer(self):
+        asyncio.get_running_loop().call_later(30, list)
+
+    def leaves_a_callback_and_raises(self):
+        asyncio.get_running_loop().call_soon(list)
+        raise LookupError
+
+
+def check_queue(method, timeout=None):
+    async def use(queue):
+        with suppress(LookupError, TimeoutError):
+            await asyncio.wait_for(getattr(queue, method)(), timeout)
+
+    model = Nodes(lambda: {"a": client(use, queue="queue"), "queue": service(Queue)})
+    return check(model, always(lambda world: world["queue"].size <= 1, name="small"))
+
+
+@pytest.mark.parametrize(
+    ("method", "timeout", "codes"),
+    [
+        ("takes_a_free_lock", 5, []),
+        ("yields_first", 5, []),
+        ("sleeps_first", None, []),
+        ("sleeps_first", 5, ["service-sleep-skipped"]),
+        ("yields_after_reading", None, ["service-not-atomic"]),
+        ("sleeps_twice", None, ["service-not-atomic"]),
+        ("leaves_a_task", None, ["service-task-dropped"]),
+        ("leaves_a_task_without_async", None, ["service-task-dropped"]),
+        ("leaves_a_timer", None, ["service-task-dropped"]),
+        ("leaves_a_callback_and_raises", None, ["service-task-dropped"]),
+    ],
+)
+def test_a_service_that_would_not_answer_at_once_gives_no_pass(method, timeout, codes):
+    report = check_queue(method, timeout)
+    assert [one.code for one in report.findings] == codes
+    assert report.outcome is (Outcome.UNKNOWN if codes else Outcome.HOLDS)
+
+
+def test_a_dropped_timer_comes_with_advice():
+    assert check_queue("leaves_a_timer")["small"].why == (
+        "Queue.leaves_a_timer leaves a task or a timer behind, which a service never runs; make it a `process`"
+    )
+
+
+OPEN = object()
+
+
+class Aliasing:
+    def __init__(self):
+        self.charges = []
+        self._record = self.charges.append
+
+    def charge(self):
+        self._record(1)
+
+
+class Closing:
+    def __init__(self):
+        self.charges = 0
+        self._is_first = lambda: self.charges == 0
+
+    def charge(self):
+        self.charges += self._is_first()
+
+
+class Marking:
+    def __init__(self):
+        self.status = OPEN
+
+    def charge(self):
+        return self.status is OPEN
+
+
+@pytest.mark.parametrize(
+    ("fake", "says"),
+    [
+        (Aliasing, "differs from its deep copy, or shares something with it"),
+        (Closing, "differs from its deep copy, or shares something with it"),
+        (Marking, "holds a global object that is compared by identity"),
+    ],
+)
+def test_an_object_whose_copy_behaves_differently_is_refused(fake, says):
+    async def pay(bank):
+        await bank.charge()
+
+    with pytest.raises(ModelError, match=says):
+        check(Nodes(lambda: {"customer": client(pay, bank="bank"), "bank": service(fake)}))
 
 
 def test_outside_of_a_check_it_picks_at_random():

@@ -7,11 +7,12 @@ import site
 import sys
 import types
 from contextlib import suppress
+from datetime import datetime
 
 from attrs import define, frozen
 
 from everyway import Protocol, always
-from everyway.code import client, pick, process, service, worker
+from everyway.code import client, pick, process, service
 
 
 @define
@@ -41,11 +42,11 @@ class Sale(Protocol):
         return [always(lambda world: world["stock"].units >= 0, name="safe")]
 
 
-def sale(*buyers, stock=Stock, start=client):
+def sale(*buyers, stock=Stock):
     """Return a sale with one node for each function."""
 
     def make():
-        nodes = {f"buyer{number}": start(buy, stock="stock") for number, buy in enumerate(buyers)}
+        nodes = {f"buyer{number}": client(buy, stock="stock") for number, buy in enumerate(buyers)}
         return nodes | {"stock": service(stock)}
 
     return Sale(make)
@@ -88,16 +89,6 @@ async def hold_a_hash(stock):
     digest = hashlib.md5(pick(b"a", b"b"))
     await stock.take()
     return digest.hexdigest()
-
-
-async def take_after_1s(stock):
-    await asyncio.sleep(1)
-    await take_if_left(stock)
-
-
-async def take_after_2s(stock):
-    await asyncio.sleep(2)
-    await take_if_left(stock)
 
 
 async def sleep_in_many_steps(stock):
@@ -156,6 +147,9 @@ calls = []
 def has_expired():
     return time.time() > 4e9
 
+def stamp():
+    time.time()
+
 def is_unlucky():
     return time_ns() == 0
 
@@ -193,12 +187,20 @@ def sale_with_state_in(library):
     return sale(take_two, stock=LeakingStock)
 
 
+def sale_with_a_native_default(pydantic):
+    """Return a sale with a class whose default is computed where no call of the clock can be seen."""
+
+    class Order(pydantic.BaseModel):
+        at: datetime = pydantic.Field(default_factory=datetime.now)
+
+    async def buy(stock):
+        await (take_two(stock) if Order().at.year > 3000 else take_one(stock))
+
+    return sale(buy)
+
+
 def sale_without_buyer():
     return Sale(lambda: {"api": process(take_two, stock="stock"), "stock": service(Stock)})
-
-
-def sale_by_workers():
-    return sale(take_after_1s, take_after_2s, start=worker)
 
 
 # Databases.

@@ -13,12 +13,13 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache, lru_cache
 from typing import Any
 
-from everyway.code.messages import Failure, Request, Result, answer, method_of
+from everyway.code.messages import Failure, Request, Result, failure_of, method_of, result_of
 from everyway.code.state.snapshot import ValueSnapshot
 from everyway.inspection.attributes import attributes_of
-from everyway.language import ModelError
+from everyway.language import EverywayError, ModelError
 
 from .interruptions import reraising_interruptions
+from .nondeterminism import refusing_nondeterminism
 
 CONNECT_FUNCTIONS = (
     ("sqlite3", "connect"),
@@ -49,15 +50,15 @@ async def call_method(
     """
     method = method_of(adapter, request)
     try:
-        with refusing_connections(request.method):
-            outcome = await resolve(request.on(method, {}))
-    except ModelError:
+        with refusing_connections(request.method), refusing_nondeterminism(request.method):
+            value = await resolve(request.on(method, {}))
+    except EverywayError, MemoryError:
         raise
     except Exception as error:
         if (advice := explain(error)) is not None:
             raise ModelError(f"{request.method} raises {type(error).__name__}: {error}.{advice}") from None
-        outcome = error
-    return answer(outcome, request.method)
+        return failure_of(error)
+    return result_of(value, request.method)
 
 
 def construct(make: Callable[..., Any], connection: Any) -> Any:
@@ -127,7 +128,11 @@ def _cached_functions(kind: Any) -> list[tuple[str, Any, bool]]:
 def _refers_to(value: Any, ids: set[int], depth: int) -> bool:
     return any(
         id(one) in ids
-        or (depth > 1 and isinstance(one, dict | frozendict | tuple | list) and _refers_to(one, ids, depth - 1))
+        or (
+            depth > 1
+            and isinstance(one, dict | frozendict | tuple | list)
+            and _refers_to(one, ids, depth - 1)
+        )
         for one in gc.get_referents(value)
     )
 

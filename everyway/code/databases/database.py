@@ -5,11 +5,12 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NoReturn, Self
+from typing import Any, NoReturn, Self
 
 from attrs import frozen
 
 from everyway.code.captions import describe_row_changes
+from everyway.code.facade import Facade
 from everyway.code.messages import Request, at_node
 from everyway.code.service import Service
 from everyway.language import ModelError, NodeId, Process, UsageError, durable, on, volatile
@@ -18,13 +19,14 @@ from everyway.language.node import Node, Server
 from everyway.language.step import Step
 from everyway.support.naming import enumerated
 
+from .clock_use import depends_on_clock
 from .engine import FROZEN_TIME, DatabaseState, Engine, Observations
 from .interruptions import reraising_interruptions
 from .sqlite.engine import SQLite
 
 
-@frozen
-class Database(Process):
+@frozen(cache_hash=True)
+class Database(Facade, Process):
     """A node for a database and its adapter. Each call is one transaction, and committed data survives a crash."""
 
     _is_under_test = True
@@ -46,6 +48,7 @@ class Database(Process):
 
     def query(self, sql: str, *parameters: Any) -> list[tuple[Any, ...]]:
         """Run a read-only query, for properties: ``world["db"].query("SELECT status FROM payments")``."""
+        self.engine.observed.statements.add(sql)
         with reraising_interruptions():
             return self.engine.query(self.state, sql, parameters)
 
@@ -62,37 +65,35 @@ class Database(Process):
         weak = sorted({text for one in seen for text in one.weak_isolation})
         compound = _compound_methods(seen)
         if weak and compound and self._calls_may_overlap(nodes):
-            yield _assumption(
+            yield assumption(
                 "database-calls-serial",
                 f"calls to {self.id} ran one at a time, but they can overlap {enumerated(weak)}, and races inside "
                 f"{enumerated(compound)} were not explored. {self.engine.overlap_advice}",
             )
         if any(one.reads_clock for one in seen):
-            yield _assumption(
-                "database-clock-still",
-                f"the SQL of {self.id} reads the clock, which stood still at {FROZEN_TIME} UTC, so nothing ever "
-                f"expired or became due",
-            )
+            yield self._clock_assumption(seen)
         if any(one.generates_ids for one in seen):
-            yield _assumption(
+            yield assumption(
                 "database-ids-fixed",
-                f"the random ids of {self.id} were one fixed sequence of distinct values",
+                f"the random ids of {self.id} were one fixed, descending sequence of distinct values",
             )
         if any(one.changes_adapter for one in seen):
-            yield _assumption(
+            yield assumption(
                 "database-adapter-shared",
-                f"the adapter of {self.id} changes its attributes; all callers shared one adapter, which only a crash "
-                f"of {self.id} reset",
+                f"the adapter of {self.id} changes its attributes, but all callers shared one adapter, which survived "
+                f"their crashes; keep that state in a table, or in the `process`",
             )
         if methods := sorted({method for one in seen for method in one.uncommitted}):
-            yield _assumption(
+            yield assumption(
                 "database-writes-rolled-back",
-                f"what {enumerated(methods)} wrote to {self.id} without committing was rolled back after the call",
+                f"what {enumerated(methods)} wrote to {self.id} was rolled back, although a later call might commit "
+                f"it; commit or roll back in the same method",
             )
-        if any(one.bypasses_row_security for one in seen):
-            yield _assumption(
+        if methods := sorted({method for one in seen for method in one.bypasses_row_security}):
+            yield assumption(
                 "database-row-security",
-                f"the row security policies of {self.id} applied only after SET ROLE",
+                f"the row security policies of {self.id} did not apply to {enumerated(methods)}; create the "
+                f"application's role in the schema, and run SET ROLE in connect= or in each call",
             )
         if types := sorted({name for one in seen for name in one.unknown_types}):
             yield Finding(
@@ -101,6 +102,15 @@ class Database(Process):
                 f"calls were merged",
                 rests_on=Basis.SAMPLE,
             )
+
+    def _clock_assumption(self, seen: Sequence[Observations]) -> Finding:
+        if depends_on_clock(self.engine.schema, {sql for one in seen for sql in one.statements}):
+            return assumption(
+                "database-clock-compared",
+                f"the SQL of {self.id} depends on the clock, which stood still, so nothing ever expired or became "
+                f"due; pass the time as a parameter",
+            )
+        return assumption("database-clock-still", f"every time that {self.id} stored was {FROZEN_TIME} UTC")
 
     def _calls_may_overlap(self, nodes: Mapping[NodeId, Node]) -> bool:
         callers = [node for node in nodes.values() if _may_call(node, self.id)]
@@ -114,15 +124,13 @@ class Database(Process):
     def _how_to_read(self) -> str:
         return f'A promise reads a database with SQL: world["{self.id}"].query("SELECT ... FROM ...")'
 
-    if not TYPE_CHECKING:  # type checkers would otherwise accept any attribute
+    def _read(self, name: str) -> Any:
+        if name in ("id", "query", "__class__"):
+            return getattr(self, name)
+        raise AttributeError(f"a database has no attribute '{name}'. {self._how_to_read()}")
 
-        def __getattr__(self, name):
-            try:
-                return Process.__getattr__(self, name)
-            except AttributeError:
-                if name.startswith("_") or name in ("id", "engine", "state", "connected"):
-                    raise
-            raise AttributeError(f"a database has no attribute '{name}'. {self._how_to_read()}")
+    def _part_names(self) -> list[str]:
+        return []
 
     def __getitem__(self, key: Any) -> NoReturn:
         raise ModelError(f"a database has no item {key!r}. {self._how_to_read()}.")
@@ -136,10 +144,6 @@ def _compound_methods(seen: Sequence[Observations]) -> list[str]:
     tables = {table for one in seen for table in one.tables_with_several_rows}
     methods = {method for one in seen for method, table in one.changes_without_key if table in tables}
     return sorted(methods.union(*(one.compound_methods for one in seen)))
-
-
-def _assumption(code: str, text: str) -> Finding:
-    return assumption(code, text)
 
 
 def _may_call(node: Node, database: NodeId) -> bool:

@@ -69,11 +69,15 @@ class Observations:
 
     def __init__(self) -> None:
         self.reads_clock = False
+        self.statements: set[str] = set()
+        """The SQL that calls and promises have run."""
         self.reads_counters = False
         """Whether SQL has used SQLite's changes(), total_changes() or last_insert_rowid()."""
         self.generates_ids = False
         self.changes_adapter = False
-        self.bypasses_row_security = False
+        self.has_row_security = False
+        self.bypasses_row_security: set[str] = set()
+        """Methods that ran as the owner of tables with row security, to whom no policy applies."""
         self.weak_isolation: set[str] = set()
         """Descriptions of the ways in which calls had weaker isolation than SERIALIZABLE."""
         self.compound_methods: set[str] = set()

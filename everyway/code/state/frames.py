@@ -72,7 +72,7 @@ def _slots(running: Any) -> list[int] | None:
     end = ctypes.c_size_t.from_address(start + _STACK_POINTER_INDEX * _WORD_BYTES).value
     if not start <= end <= id(running) + running.__sizeof__():
         return None
-    return memoryview(ctypes.string_at(start, (end - start) // _WORD_BYTES * _WORD_BYTES)).cast("N").tolist()
+    return list((ctypes.c_size_t * ((end - start) // _WORD_BYTES)).from_address(start))
 
 
 def _referents(running: Any, code: CodeType) -> list[Any] | None:

@@ -79,6 +79,8 @@ class Memory:
         self.watched: dict[int, bool] = {}
         """Maps the id of each code object that has run to whether it belongs to the code under test."""
         self.findings: dict[Finding, None] = {}
+        self.written: dict[str, Any] = {}
+        """The user's variables whose content some run has changed: their descriptions, each with a changed object."""
         self.impure_default = ""
         """Describes a class whose construction may read the real clock without any Python call; empty if none does."""
         self._replaced = replaced
@@ -195,7 +197,10 @@ class Memory:
             if native_base(kind) is not object and not any(one.owner is value for one in locations):
                 fixed += gc.get_referents(value)
         elif path.is_users and not locations and not issubclass(kind, Enum) and not callable(value):
-            text = f"{path.where} holds a {kind.__qualname__}, which cannot be inspected; it was taken to be constant"
+            text = (
+                f"{path.where} holds a {kind.__qualname__}, whose changes cannot be seen or undone; create it inside "
+                f"the function, or give the code a plain value in its place, as in process(pay, name_of_the_global=...)"
+            )
             self.findings[assumption("memory-assumed-constant", text)] = None
         return locations, fixed
 
@@ -206,7 +211,7 @@ class Memory:
             if isinstance(one, BuiltinFunctionType) and _is_nondeterministic(one):
                 self.impure_default = f"a default of {kind.__name__} calls {one.__qualname__}()"
                 text = f"{self.impure_default}; only one result of that was explored"
-                self.findings[assumption("library-impure", text)] = None
+                self.findings[assumption("default-impure", text)] = None
 
     def _register(self, location: Location, path: _Path, name: Any) -> None:
         location.where, location.is_users, location.name = path.where, path.is_users, name
@@ -227,6 +232,8 @@ class Memory:
         for one in changed:
             if not one.can_restore:
                 raise ModelError(_cannot_restore(one), code="impure")
+            if one.is_users and not isinstance(one, Cache):
+                self.written[describe_change(one)] = one.owner
         return tuple((one.name, snapshot.of(one.change())) for one in changed)
 
     def begin_run(self) -> None:

@@ -16,6 +16,7 @@ import gc
 import itertools
 import logging
 import re
+import struct
 import threading
 import types
 import weakref
@@ -70,6 +71,7 @@ _BY_PICKLE = frozenset(
             "_random.Random",
             "array.array",
             "builtins.bytearray",
+            "collections._tuplegetter",
             "decimal.Context",
         ),
         *(
@@ -96,7 +98,8 @@ class ValueSnapshot:
         self._known = known
         self._otherwise = otherwise
         self._numbers: dict[int, Any] = {}
-        self._kept: list[Any] = []  # so that no other object gets the id of a temporary one
+        self.visited: list[Any] = []
+        """The mutable objects. They are kept alive, so that no other object gets the id of a temporary one."""
         self._waiting: deque[Any] = deque()
         self._waiting_sets: deque[Any] = deque()
         self._sorts_sets = True
@@ -148,7 +151,7 @@ class ValueSnapshot:
         if is_immutable(value) and not issubclass(kind, type):  # sharing an immutable value is unobservable
             return self._content(value)
         self._numbers[key] = number = len(self._numbers)
-        self._kept.append(value)
+        self.visited.append(value)
         (self._waiting_sets if issubclass(kind, (set, frozenset)) else self._waiting).append(value)
         return number
 
@@ -323,6 +326,7 @@ _READERS: dict[type, Reader] = {
     type(threading.Lock()): lambda _, value: value.locked(),
     type(threading.RLock()): lambda _, value: repr(value).rpartition("count=")[2].partition(" ")[0],
     type(cache(len)): lambda snapshot, value: snapshot._all(cache_entries(value)),
+    struct.Struct: lambda _, value: value.format,
     re.Match: lambda snapshot, value: snapshot._all((value.re, value.string, value.regs)),
 }
 _WITHOUT_ATTRIBUTES = (

@@ -16,13 +16,18 @@ INVALID_DATETIME_FORMAT = "22007"
 
 _NOW = f"RAISE INFO '{_CLOCK}'; RETURN timestamptz '{FROZEN_TIME}+00';"
 _NEXT = f"RAISE INFO '{_ID}'; RETURN "
-_UUID = f"{_NEXT} lpad(to_hex(nextval('everyway.ids')), 32, '0')::uuid;"
+_ASCENDING = "to_hex(nextval('everyway.ids'))"
+_DESCENDING = "to_hex(-nextval('everyway.ids'))"
+"""Random ids descend, which exposes code that takes their order for the order of their creation."""
 _BODIES = {
     **dict.fromkeys(("now", "clock_timestamp", "statement_timestamp", "transaction_timestamp"), _NOW),
     "timeofday": "RETURN to_char(pg_catalog.now(), 'Dy Mon DD HH24:MI:SS.US YYYY TZ');",
-    **dict.fromkeys(("gen_random_uuid", "uuidv4", "uuidv7"), _UUID),
-    **dict.fromkeys(("uuid_generate_v1", "uuid_generate_v1mc", "uuid_generate_v4"), _UUID),
-    "gen_random_bytes": f"{_NEXT} decode(right(repeat('00', $1) || to_hex(nextval('everyway.ids')), 2 * $1), 'hex');",
+    "uuidv7": f"{_NEXT} lpad({_ASCENDING}, 32, '0')::uuid;",
+    **dict.fromkeys(
+        ("gen_random_uuid", "uuidv4", "uuid_generate_v1", "uuid_generate_v1mc", "uuid_generate_v4"),
+        f"{_NEXT} lpad({_DESCENDING}, 32, '0')::uuid;",
+    ),
+    "gen_random_bytes": f"{_NEXT} decode(right(repeat('00', $1) || {_DESCENDING}, 2 * $1), 'hex');",
     **{
         name: f"RAISE INFO '{_RANDOM}{name}'; RAISE '{name}() is not deterministic';"
         for name in ("random", "random_normal", "gen_salt")

@@ -98,7 +98,7 @@ class Template:
     def _make_deterministic(self, admin: Any) -> None:
         """Disable features that would make a call depend on the connection or on background work."""
         for name, kind, _, has_row_security in admin.execute(_RELATIONS).fetchall():
-            self.observed.bypasses_row_security |= has_row_security
+            self.observed.has_row_security |= has_row_security
             if kind == "f":
                 raise UsageError(f"{name} is a foreign table, whose rows are outside the scratch database.")
             if kind == "S":

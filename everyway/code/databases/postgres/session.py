@@ -30,6 +30,8 @@ from .transactions import LOG_SETTINGS, Transaction
 
 _CURRENT_DATABASE = "SELECT pg_catalog.current_database()::text"
 _DEFAULT_ISOLATION = "SELECT pg_catalog.current_setting('default_transaction_isolation')"
+_ROLE = "SELECT pg_catalog.current_setting('role')"
+_SETS_ROLE = re.compile(r"SET (LOCAL |SESSION )?ROLE\b|SELECT SET_CONFIG \( 'role'")
 _CUSTOM_SETTING = re.compile(r"""(?:\bSET\s+(?:SESSION\s+)?"?|')([a-z_]\w*(?:\.\w+)+)""", re.IGNORECASE)
 """Finds candidates for names of settings such as ``app.tenant``, which the server does not list."""
 _LEFTOVERS = """SELECT concat_ws(', ',
@@ -220,6 +222,9 @@ class PostgresSession:
         default_after = await resolve(driver.fetch(_DEFAULT_ISOLATION))
         is_logged = len(log.statements) > count
         leftovers = await resolve(driver.fetch(_LEFTOVERS.format(owner=self._scratch.template.owner)))
+        is_owner = (
+            self._scratch.template.observed.has_row_security and await resolve(driver.fetch(_ROLE)) == "none"
+        )
         del log.statements[count:]
         if leftovers:
             raise ModelError(
@@ -242,7 +247,11 @@ class PostgresSession:
             refuse_clock_literals(self._scratch.admin, statement.text, method)
             if re.search(r"^SET |SET_CONFIG", statement.words):
                 self._setting_names.update(_CUSTOM_SETTING.findall(" ".join([statement.text, *log.details])))
-        return log.transactions(default, default_after)
+            self._engine.observed.statements.add(statement.text)
+        transactions = log.transactions(default, default_after)
+        if transactions and is_owner and not any(_SETS_ROLE.match(one.words) for _, one in log.statements):
+            self._engine.observed.bypasses_row_security.add(method)
+        return transactions
 
 
 async def _has_written(driver: Driver) -> bool:

@@ -91,6 +91,7 @@ class SQLiteSandbox:
         text = " ".join(_COMMENTS.sub("", statement).split())  # nested statements are reported as comments
         if not text or _INTERNAL.match(text):
             return
+        self._observed.statements.add(statement)
         if not self._connection.in_transaction:
             # A statement is reported again for each trigger that it fires. Setting the authorizer makes SQLite
             # prepare the statement anew if it really runs again, and _authorize notices that.
@@ -157,9 +158,10 @@ class SQLiteSandbox:
         self.ids += 1
         self._observed.generates_ids = True
         size = max(1, int(wanted or 1))
-        # An odd multiplier permutes the values of this size, so none repeats before all are used.
-        multiplier = int.from_bytes(hashlib.shake_128().digest(size)) | 1
-        return (self.ids * multiplier % (1 << 8 * size)).to_bytes(size)
+        # An odd step permutes the values of this size, so none repeats before all are used. The first 256 values
+        # descend, which exposes code that takes the order of random ids for the order of their creation.
+        step = int.from_bytes(hashlib.shake_128().digest(size - 1)) | 1
+        return (-self.ids * step % (1 << 8 * size)).to_bytes(size)
 
 
 @cache
