@@ -21,7 +21,7 @@ from contextlib import closing
 import pytest
 from shop import Nodes, Shop, Trade, ends
 
-from everyway import ModelError, Outcome, always, check
+from everyway import ModelError, Outcome, System, always, check
 from everyway.code import client, pick, process, service, sqlite
 
 PLAIN, BEHIND_METHOD, BEHIND_TABLE, IMPORTED, BY_STRING = {}, {}, {}, {}, {}
@@ -360,6 +360,16 @@ def test_a_library_may_measure_the_stopped_time_but_not_compare_it(expression, o
         await shop.sell()
 
     assert check(Trade((sell,)), always(lambda world: True, name="anything")).outcome is outcome
+
+
+def test_a_state_is_the_same_in_a_thread_that_has_not_used_decimals():
+    async def buy(shop): ...
+
+    def start():
+        return next(System(Trade((buy,))).initial())
+
+    assert decimal.Decimal(1) / 3
+    assert contextvars.Context().run(start) == start()
 
 
 class Point(typing.NamedTuple):

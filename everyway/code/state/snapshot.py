@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import decimal
 import gc
 import itertools
 import logging
@@ -265,7 +266,9 @@ class ValueSnapshot:
         return kind.__qualname__, self._all(kind.__bases__), self._all(members)
 
     def _context(self, context: contextvars.Context) -> Any:
-        changed = [entry for entry in context.items() if self.inherited.get(entry[0], UNSET) is not entry[1]]
+        changed = [
+            entry for entry in context.items() if not _is_same(self.inherited.get(entry[0], UNSET), entry[1])
+        ]
         return self._all(sorted(changed, key=lambda entry: entry[0].name))
 
     def _exception(self, error: BaseException) -> Any:
@@ -366,6 +369,12 @@ def _reader(kind: type) -> Reader | None:
     # Not the iterators of a deque: they raise if it has changed, but their pickle does not show that.
     is_iterator = hasattr(base, "__next__") and module in ("builtins", "itertools")
     return ValueSnapshot._pickled if is_iterator or f"{module}.{base.__name__}" in _BY_PICKLE else None
+
+
+def _is_same(inherited: Any, value: Any) -> bool:
+    """Return whether a context variable is unchanged. Each run has a copy of the decimal context."""
+    are_decimal = type(inherited) is type(value) is decimal.Context
+    return inherited is value or (are_decimal and repr(inherited) == repr(value))
 
 
 def is_known_type(kind: type) -> bool:
