@@ -10,16 +10,18 @@ import random
 import site
 import socket
 import sqlite3
+import struct
 import sys
 import threading
 import types
+import typing
 import weakref
 from contextlib import closing
 
 import pytest
 from shop import Nodes, Shop, Trade, ends
 
-from everyway import ModelError, Outcome, always, check
+from everyway import ModelError, Outcome, System, always, check
 from everyway.code import client, pick, process, service, sqlite
 
 PLAIN, BEHIND_METHOD, BEHIND_TABLE, IMPORTED, BY_STRING = {}, {}, {}, {}, {}
@@ -30,6 +32,7 @@ USER_DICT, COUNTER, ORDERED = (
 )
 CHAIN, NAMESPACE = collections.ChainMap({}, {}), types.SimpleNamespace(sessions={})
 LOCAL, VARIABLE = threading.local(), contextvars.ContextVar("sessions", default={})  # noqa: B039
+FROZEN = frozendict(sessions={})
 CONNECTION = None
 ROUTES, BOUND = {"sessions": lambda: BEHIND_TABLE}, functools.partial(lambda held: held, {})
 
@@ -100,6 +103,7 @@ PLACES = {
     "Counter": lambda: COUNTER,
     "OrderedDict": lambda: ORDERED,
     "ChainMap": lambda: CHAIN,
+    "in a frozendict": lambda: FROZEN["sessions"],
     "namespace": lambda: NAMESPACE.sessions,
     "thread-local": lambda: vars(LOCAL),
     "context variable's default": lambda: VARIABLE.get(),
@@ -327,11 +331,62 @@ def test_a_library_that_reads_a_clock_is_an_assumption_unless_it_keeps_a_real_ti
         return started > 0
 
     assert [finding.text for finding in check(Trade((logs,))).assumptions] == [
-        "clocklib reads the clock, which stood still, so nothing in it expired",
-        "clocklib calls time.time_ns(); only one result of that was explored",
+        "clocklib reads the clock, which stood still",
+        "clocklib calls time.time_ns(), and only one result of that was explored; give the code a fake in its place, "
+        "as in process(pay, name_of_the_global=Fake())",
     ]
     with pytest.raises(ModelError, match=r"clocklib calls time.time_ns\(\) and keeps the result"):
         check(Trade((keeps,)))
+
+
+@pytest.mark.parametrize(
+    ("expression", "outcome"),
+    [
+        ("time.monotonic() - started", Outcome.HOLDS),
+        ("f'{(time.time() - started) * 1000:.1f} ms'", Outcome.HOLDS),
+        ("time.monotonic() - started >= 10", Outcome.UNKNOWN),
+        ("max(0, started + 10 - time.monotonic())", Outcome.UNKNOWN),
+        ("int(time.time()) > 4e9", Outcome.UNKNOWN),
+        ("time.time_ns() > 4e18", Outcome.UNKNOWN),
+    ],
+)
+def test_a_library_may_measure_the_stopped_time_but_not_compare_it(expression, outcome):
+    library = installed(
+        "timinglib", f"import time\ndef use():\n    started = time.monotonic()\n    return {expression}"
+    )
+
+    async def sell(shop):
+        library.use()
+        await shop.sell()
+
+    assert check(Trade((sell,)), always(lambda world: True, name="anything")).outcome is outcome
+
+
+def test_a_state_is_the_same_in_a_thread_that_has_not_used_decimals():
+    async def buy(shop): ...
+
+    def start():
+        return next(System(Trade((buy,))).initial())
+
+    assert decimal.Decimal(1) / 3
+    assert contextvars.Context().run(start) == start()
+
+
+class Point(typing.NamedTuple):
+    x: int
+
+
+HEADER = struct.Struct("i")
+
+
+def test_common_constants_are_not_taken_for_opaque_state():
+    log = pytest.importorskip("structlog").get_logger()
+
+    async def sell(shop):
+        log.info("sold", size=HEADER.size, x=Point(1).x)
+        await shop.sell()
+
+    assert check(Trade((sell,)), always(lambda world: True, name="anything")).findings == ()
 
 
 @pytest.mark.parametrize("user", ["process", "adapter"])

@@ -1,7 +1,7 @@
 """Snapshots of running code: two runs have equal snapshots only if their code cannot distinguish them.
 
 Everything that a suspended coroutine can still reach is in its frame: its position, its variables, and its value stack,
-which holds things such as an open ``with`` or a loop's iterator. The snapshot follows all references from there.
+which holds things such as an open ``with`` or a loop's index. The snapshot follows all references from there.
 Objects are numbered in the order of visiting, which handles cycles and distinguishes one shared list from two equal
 lists.
 
@@ -12,10 +12,12 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import decimal
 import gc
 import itertools
 import logging
 import re
+import struct
 import threading
 import types
 import weakref
@@ -23,6 +25,7 @@ from collections import ChainMap, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
 from functools import cache, lru_cache
+from string.templatelib import Interpolation, Template
 from typing import Any
 
 from everyway.code.instants import CurrentTime, Deadline
@@ -41,7 +44,8 @@ from everyway.inspection.references import (
     read_cell,
 )
 from everyway.inspection.source import position_of
-from everyway.language import ModelError
+
+from .frames import read_frame
 
 _BY_IDENTITY = (
     types.ModuleType,
@@ -68,6 +72,7 @@ _BY_PICKLE = frozenset(
             "_random.Random",
             "array.array",
             "builtins.bytearray",
+            "collections._tuplegetter",
             "decimal.Context",
         ),
         *(
@@ -94,7 +99,8 @@ class ValueSnapshot:
         self._known = known
         self._otherwise = otherwise
         self._numbers: dict[int, Any] = {}
-        self._kept: list[Any] = []  # so that no other object gets the id of a temporary one
+        self.visited: list[Any] = []
+        """The mutable objects. They are kept alive, so that no other object gets the id of a temporary one."""
         self._waiting: deque[Any] = deque()
         self._waiting_sets: deque[Any] = deque()
         self._sorts_sets = True
@@ -146,7 +152,7 @@ class ValueSnapshot:
         if is_immutable(value) and not issubclass(kind, type):  # sharing an immutable value is unobservable
             return self._content(value)
         self._numbers[key] = number = len(self._numbers)
-        self._kept.append(value)
+        self.visited.append(value)
         (self._waiting_sets if issubclass(kind, (set, frozenset)) else self._waiting).append(value)
         return number
 
@@ -235,8 +241,10 @@ class ValueSnapshot:
         )
         if frame is None:
             return "ended"
-        bound = tuple(frame.f_locals)
-        return _position(frame.f_code, frame.f_lasti), bound, self._all(_held(running, frame.f_code))
+        content = read_frame(running, frame.f_code)
+        if content is None:
+            raise _UnreadableError
+        return _position(frame.f_code, frame.f_lasti), content.other_slots, self._all(content.objects)
 
     def _function(self, function: types.FunctionType) -> Any:
         code = function.__code__
@@ -258,7 +266,9 @@ class ValueSnapshot:
         return kind.__qualname__, self._all(kind.__bases__), self._all(members)
 
     def _context(self, context: contextvars.Context) -> Any:
-        changed = [entry for entry in context.items() if self.inherited.get(entry[0], UNSET) is not entry[1]]
+        changed = [
+            entry for entry in context.items() if not _is_same(self.inherited.get(entry[0], UNSET), entry[1])
+        ]
         return self._all(sorted(changed, key=lambda entry: entry[0].name))
 
     def _exception(self, error: BaseException) -> Any:
@@ -289,11 +299,15 @@ _READERS: dict[type, Reader] = {
     list: lambda snapshot, value: snapshot._all(list.__iter__(value)),
     deque: lambda snapshot, value: (value.maxlen, snapshot._all(deque.__iter__(value))),
     dict: lambda snapshot, value: snapshot._all(dict.items(value)),
+    frozendict: lambda snapshot, value: snapshot._all(frozendict.items(value)),
     OrderedDict: lambda snapshot, value: snapshot._all(OrderedDict.items(value)),
     defaultdict: lambda snapshot, value: snapshot._all((value.default_factory, *dict.items(value))),
     set: ValueSnapshot._set,
     frozenset: ValueSnapshot._set,
     type: ValueSnapshot._class,
+    sentinel: lambda _, value: (value.__module__, value.__name__),
+    Template: ValueSnapshot._referents,
+    Interpolation: ValueSnapshot._referents,
     types.CoroutineType: ValueSnapshot._coroutine,
     types.GeneratorType: ValueSnapshot._coroutine,
     types.AsyncGeneratorType: ValueSnapshot._coroutine,
@@ -315,6 +329,7 @@ _READERS: dict[type, Reader] = {
     type(threading.Lock()): lambda _, value: value.locked(),
     type(threading.RLock()): lambda _, value: repr(value).rpartition("count=")[2].partition(" ")[0],
     type(cache(len)): lambda snapshot, value: snapshot._all(cache_entries(value)),
+    struct.Struct: lambda _, value: value.format,
     re.Match: lambda snapshot, value: snapshot._all((value.re, value.string, value.regs)),
 }
 _WITHOUT_ATTRIBUTES = (
@@ -356,6 +371,12 @@ def _reader(kind: type) -> Reader | None:
     return ValueSnapshot._pickled if is_iterator or f"{module}.{base.__name__}" in _BY_PICKLE else None
 
 
+def _is_same(inherited: Any, value: Any) -> bool:
+    """Return whether a context variable is unchanged. Each run has a copy of the decimal context."""
+    are_decimal = type(inherited) is type(value) is decimal.Context
+    return inherited is value or (are_decimal and repr(inherited) == repr(value))
+
+
 def is_known_type(kind: type) -> bool:
     """Return whether a snapshot compares the objects of a type completely."""
     return _reader(kind) is not None or issubclass(kind, _BY_IDENTITY) or kind is re.Pattern
@@ -387,19 +408,3 @@ def _position(code: types.CodeType, instruction: int) -> tuple[Any, ...]:
     place = positions[instruction // 2]
     number = positions[: instruction // 2].count(place)
     return code.co_filename, code.co_qualname, code.co_firstlineno, place, number
-
-
-def _held(running: Any, code: types.CodeType) -> list[Any]:
-    """Return the variables and the value stack of a suspended coroutine or generator.
-
-    Only the garbage collector exposes these. It lists the frame's function and code first. Last comes the exception
-    being handled, or None, or nothing; so trailing ``None`` values are dropped, as the position determines their
-    number.
-    """
-    found = gc.get_referents(running)
-    while found and found[-1] is None:
-        found.pop()
-    for place, value in enumerate(found[:-1]):
-        if isinstance(value, types.FunctionType) and found[place + 1] is code:
-            return found[place + 2 :]
-    raise ModelError("this Python does not expose the frames of coroutines; use CPython 3.15.")
