@@ -54,25 +54,12 @@ ENGINE_FOLDERS = ("counterexamples", "executors", "explorer", "invariants", "lan
 
 @pytest.fixture(autouse=True, scope="module")
 def _below_the_rules(request):
-    """Lets a partial model test one search. ``tests/designs`` tests the rules that this turns off."""
     folder = request.path.relative_to(request.config.rootpath).parts[1]
-    if folder not in ENGINE_FOLDERS and not request.node.get_closest_marker("partial_models"):
-        yield
-        return
-    from everyway.language.finding_kinds import KINDS
-
     with pytest.MonkeyPatch.context() as patch:
-        conclusion = "everyway.explorer.conclusion"
-        patch.setattr(f"{conclusion}.rules.with_dead_parts", lambda check, promises, findings: findings)
-        patch.setattr(f"{conclusion}.rules.empty_promises", lambda *_: ())
-        patch.setattr(f"{conclusion}.slow_choices.required_choices", lambda _: frozenset())
-        for code in (
-            "message-without-handler",
-            "promise-never-used",
-            "fault-not-tried",
-            "timeout-despite-messages",
-        ):
-            patch.setitem(KINDS, code, KINDS[code]._replace(withholds_pass=False))
+        if folder in ENGINE_FOLDERS or request.node.get_closest_marker("partial_models"):
+            from testkit.partial_models import turn_off_rules_for_whole_designs
+
+            turn_off_rules_for_whole_designs(patch)
         yield
 
 

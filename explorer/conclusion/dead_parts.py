@@ -1,4 +1,4 @@
-"""Withholds a pass if a handler, an action or a premise is dead, as behind a guard that is never true.
+"""Withholds a pass if a handler, an action, a function or a premise is dead, as behind a guard that is never true.
 
 A part that one check does not use is often recovery code. So it counts as dead only if it also stays unused under one
 fault of each kind, with other parameters, and in the other models of its file. These searches are short. They only
@@ -38,6 +38,8 @@ from everyway.support.naming import hyphenated, spaced
 from .further_search import search_briefly
 
 DEAD_PART = "dead-part"
+DEAD_FUNCTIONS = ("function-never-ran", "function-never-ended", "function-always-raises")
+"""The notices about production code. A function is used once it has returned."""
 FIRST_STATES = 2_000
 """The size of the first searches of each model, which find most uses."""
 FIRST_WORK, LAST_WORK = 0.2, 1.0
@@ -46,7 +48,8 @@ MAX_RELATIVES = 30
 """The most other models and parameter values that are searched."""
 
 Part = Hashable
-"""The function of a handler or an action, a class of messages, or the name of a promise with a premise."""
+"""The function of a handler or an action, a class of messages, the name of a promise with a premise, or the result
+of ``_function_part``."""
 
 
 def with_dead_parts(check: Check, promises: Sequence[Property], findings: Sequence[Finding]) -> list[Finding]:
@@ -61,15 +64,19 @@ def with_dead_parts(check: Check, promises: Sequence[Property], findings: Sequen
     while suspects and (search := next(searches, None)):
         further, max_work = search
         defined = _defined_parts(further)
+        defined |= {parts for notice in suspects if (parts := _function_part(notice, further.system))}
         if any(parts & defined for parts in suspects.values()):
             with suppress(EverywayError):  # the model need not be written for these faults
                 used = _used_parts(further.system, search_briefly(further, max_work).search.statistics)
+                used |= _returned_functions(further.system, suspects)
                 suspects = {notice: parts for notice, parts in suspects.items() if not parts & used}
     kept = [one for one in findings if one not in suspects or one.code not in (UNMET_PREMISE, UNSENT_MESSAGE)]
     return [*kept, *(_withholding(notice, check.system) for notice in suspects)]
 
 
 def _withholding(notice: Finding, system: TransitionSystem) -> Finding:
+    if notice.code in DEAD_FUNCTIONS:
+        return Finding(DEAD_PART, notice.text, rests_on=Basis.SAMPLE)
     faults = ", even with one fault of each kind" if isinstance(system, System) else ""
     entry = "timeouts" if notice.code == IDLE_TIMEOUTS else notice.subject
     if notice.code == UNSENT_MESSAGE:
@@ -100,7 +107,22 @@ def _parts_in(notice: Finding, check: Check, promises: Sequence[Property]) -> se
             (kind, one) for kind in system.node_classes for one in handlers_for(kind, Occasion.TIMEOUT)
         )
         return {getattr(kind, one.name) for kind, one in timeouts if not _is_empty(getattr(kind, one.name))}
-    return set()
+    return {part} if (part := _function_part(notice, system)) else set()
+
+
+def _function_part(notice: Finding, system: TransitionSystem) -> Part | None:
+    """Return what identifies the function that a notice is about; None if the system's node does not run such code."""
+    if notice.code not in DEAD_FUNCTIONS or not isinstance(system, System) or notice.role not in system.start:
+        return None
+    code = [getattr(one, "__qualname__", "") for one in system.start[notice.role]._runs()]
+    return notice.role, notice.subject, *code
+
+
+def _returned_functions(system: TransitionSystem, suspects: Iterable[Finding]) -> set[Part]:
+    nodes = system.start if isinstance(system, System) else {}
+    found = [one for node in nodes.values() for one in node._findings(nodes)]
+    dead = {_function_part(one, system) for one in found}
+    return {_function_part(one, system) for one in suspects} - dead
 
 
 def _messages_named(name: str, system: Any) -> list[type]:

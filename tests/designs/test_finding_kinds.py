@@ -19,6 +19,7 @@ from testkit import withheld_passes as withheld
 from testkit.automata import REPLY, Automata, Automaton, awaiting
 from testkit.finding_codes import EVERYWHERE, finding_codes
 from testkit.hidden_bugs import DoubleCharge, model_of
+from testkit.partial_models import turn_off_rules_for_whole_designs
 from testkit.planning import keep_stages, replace_stage, set_limits
 
 from everyway import (
@@ -37,6 +38,7 @@ from everyway import (
 )
 from everyway.answer.answer import answer_of
 from everyway.code import postgres, sqlite
+from everyway.explorer.check import NO_FAULT_TRIED
 from everyway.explorer.conclusion import more_copies
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.engines.tables.symmetry import symmetry
@@ -180,8 +182,7 @@ def search_with_one_attempt(*, monkeypatch):
 
 
 def check_with_short_repeat(*, monkeypatch):
-    monkeypatch.setattr(more_copies, "REPEAT_FACTOR", 1)
-    monkeypatch.setattr(more_copies, "PROBE_STATES_IN_PYTHON", 10)
+    monkeypatch.setattr(more_copies, "REPEAT_FACTOR", 0.01)
     no_backlog = always(lambda world: len(world.in_flight()) < 2, name="no backlog")
     model = bugs.ShortQueue(bugs.PollingShop(), bugs.CappedBank(12))
     return check(model, [no_backlog, *model.promises()], engine="reference")
@@ -277,14 +278,16 @@ ROWS = {
     "message-never-sent": as_written(with_shop(bugs.ShopWithFalseGuard())),
     "message-never-received": as_written(with_bank(bugs.DeferringBank())),
     "message-without-handler": Row(with_bank(bugs.SimpleBank())),
-    "message-always-ignored": as_written(with_shop(bugs.ShopWithWrongRecipient())),
+    "message-always-ignored": as_written(with_bank(bugs.IgnoringBank())),
     "handler-never-ran": as_written(with_shop(bugs.ShopWithFalseGuard())),
     "action-never-happened": Row(partial(check, bugs.Account()), AS_WRITTEN),
     "action-never-taken": Row(
         check_refinement_without_a_step, "a refinement need not use every action of a theory"
     ),
     "timeouts-never-fired": as_written(with_shop(bugs.ShopWithFalseTimerGuard())),
-    "fault-never-spent": with_option(with_shop(bugs.RestartingShop(), restarts=1), AS_WRITTEN, crashes=1),
+    "fault-never-spent": Row(
+        partial(check, hidden_runs.EmptyLog(1), IS_QUIET, losses=1), "the model has no such fault"
+    ),
     "handler-without-decorator": as_written(with_shop(bugs.ShopWithoutDecorator())),
     "ineffective-code": as_written(with_bank(bugs.BankWithUnusedSum())),
     "method-not-called": as_written(with_shop(bugs.ShopWithUncalledMethod())),
@@ -315,7 +318,7 @@ ROWS = {
         partial(check, bugs.NeedsRestart(bugs.Shop()), crashes=1, fairness=Fairness(restarts="none")),
     ),
     "model-narrowed": Row(
-        partial(assert_survives, bugs.Narrowed()),
+        partial(assert_survives, bugs.Narrowed(), crashes=0),
         ASKED,
         partial(check, bugs.Narrowed(is_patient=False)),
     ),
@@ -335,6 +338,7 @@ ROWS = {
         STATED_SIZE,
         partial(check, bugs.Repairs(), crashes=1, restarts=1, bound="voter.term=3", stop_when_decided=True),
     ),
+    "further-search-bounded": Row(partial(automatic, hidden_runs.Reminders(), max_work=5), STATED_SIZE),
     "retries-excluded": Row(search_with_one_attempt, STATED_SIZE),
     "early-heal": Row(
         partial(
@@ -362,7 +366,7 @@ ROWS = {
     "request-waited": Row(partial(check, bugs.Sale(bugs.SerialApi())), ASKED, partial(check, bugs.Sale())),
     "workers-unknown": Row(partial(check, bugs.SaleWithField())),
     "calls-never-repeated": Row(
-        partial(check, DoubleCharge(bugs.Webhook(), bugs.CalledBank()), duplicates=1),
+        partial(check, DoubleCharge(bugs.Webhook(), bugs.CalledBank()), duplicates="1:done"),
         NAMED_FAULT,
         partial(check, bugs.AtLeastOnce(bugs.Webhook(), bugs.CalledBank()), duplicates=1),
     ),
@@ -373,7 +377,7 @@ ROWS = {
         timeouts="early",
     ),
     "timeout-held": Row(check_with_short_lookahead),
-    "timeout-despite-messages": Row(partial(check, MERE_REPLIES, never(in_phase("B", 1), name="safe"))),
+    "timeout-despite-messages": Row(partial(check, MERE_REPLIES, eventually(in_phase("B", 1), name="safe"))),
     "timeout-despite-traffic": Row(
         partial(check, model_of(watchdog=bugs.Watchdog(), peer=bugs.Ticker()), FIRES, bound="peer.ticks=2"),
         "it is a rule of the semantics that only a message resets a timer",
@@ -478,6 +482,41 @@ ROWS = {
 }
 
 
+UNLESS_DEAD = {
+    "premise-never-true",
+    "message-never-sent",
+    "message-never-received",
+    "exception-never-retrieved",
+    "handler-never-ran",
+    "action-never-happened",
+    "timeouts-never-fired",
+    "method-not-called",
+    "function-never-ran",
+    "function-never-ended",
+    "function-always-raises",
+    "function-raised",
+}
+"""These leave a pass standing only if another fault, parameter or model uses the part. Their rows have no such use."""
+PARTIAL = {
+    "optional-step-required",
+    "timeout-waited",
+    "timeouts-bounded",
+    "timer-order",
+    "timers-start-together",
+    "timeouts-late",
+    "other-timeouts-late",
+    "network-restricted",
+    "weak-fairness",
+}
+"""The models of these rows have dead parts, or a bug that a slow choice exposes too."""
+
+
+@pytest.mark.parametrize("kind", sorted(UNLESS_DEAD - {"premise-never-true"}))
+def test_a_part_that_nothing_uses_is_dead(kind):
+    result = ROWS[kind].run()
+    assert (result.outcome, "dead-part" in [one.code for one in result.findings]) == (Outcome.UNKNOWN, True)
+
+
 def test_the_table_of_kinds_has_exactly_the_codes_of_the_source():
     assert set(KINDS) == set(finding_codes(EVERYWHERE))
 
@@ -495,13 +534,16 @@ def test_a_design_with_a_finding_is_green_only_within_a_stated_scope(kind, reque
     row = ROWS[kind]
     if row.needs_postgres:
         request.getfixturevalue("installed_postgres")
+    if kind in UNLESS_DEAD | PARTIAL:
+        turn_off_rules_for_whole_designs(request.getfixturevalue("monkeypatch"))
     wanted = inspect.signature(row.run).parameters
     result = row.run(
         **{name: request.getfixturevalue(name) for name in ("monkeypatch", "tmp_path") if name in wanted}
     )
-    assert kind in [
-        finding.code for finding in (*result.findings, *answer_of(result).caveats(is_verbose=True))
-    ]
+    findings = [*result.findings, *answer_of(result).caveats(is_verbose=True)]
+    assert kind in [one.code for one in findings] or (
+        kind == NO_FAULT_TRIED.code and NO_FAULT_TRIED.text in repr(result)
+    )
     assert bool(result) == bool(row.scope), result.outcome
     if KINDS[kind].withholds_pass:
         assert result.outcome is Outcome.UNKNOWN

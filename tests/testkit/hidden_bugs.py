@@ -121,12 +121,6 @@ class ShopWithoutDecorator(Shop):
             return self.become(charges=2).send("bank", Recharge())
 
 
-class ShopWithWrongRecipient(Shop):
-    @choice
-    def retry(self):
-        return self.second_charge(to="shop")
-
-
 class ShopWithUncalledMethod(Shop):
     def is_paid(self):
         return self.charges > 1
@@ -141,6 +135,12 @@ class DeferringBank(SimpleBank):
     @on(Recharge)
     def take_again(self):
         return LATER
+
+
+class IgnoringBank(SimpleBank):
+    @on(Recharge)
+    def take_again(self):
+        return None
 
 
 class BankWithUnusedSum(SimpleBank):
@@ -571,7 +571,7 @@ class AtLeastOnce(DoubleCharge):
 
 class FewRequests(DoubleCharge):
     def promises(self):
-        return [always(lambda world: len(world.in_flight()) <= 3, name="safe")]
+        return [always(lambda world: len(world.in_flight()) <= 5, name="safe")]
 
 
 # Timers.

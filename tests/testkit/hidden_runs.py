@@ -99,7 +99,7 @@ class Beat(Message): ...
 class Server(Node):
     can_crash = False
     peer: str
-    patience: int
+    patience: str
     has_lost_peer: bool = durable(False)
 
     @timeout(after="1s")
@@ -123,7 +123,7 @@ class Failover(Protocol):
     assumes = (assume(losses=0, duplicates=0, partitions=1),)
 
     def nodes(self):
-        return {"primary": Server("standby", 2), "standby": Server("primary", 4)}
+        return {"primary": Server("standby", "2s"), "standby": Server("primary", "4s")}
 
     def promises(self):
         return [
@@ -204,3 +204,31 @@ class EmptyLog(Protocol):
 
     def promises(self):
         return [always(lambda world: world["log"].length == 0, name="safe")]
+
+
+@frozen
+class Debtor(Node):
+    can_fail = False
+    has_paid: bool = durable(False)
+    reminders: int = durable(0)
+
+    @choice
+    def pay(self):
+        return self.become(has_paid=True)
+
+    @timeout
+    def remind(self):
+        if not self.has_paid:
+            return self.become(reminders=self.reminders + 1)
+
+
+class Reminders(Protocol):
+    """Its counter grows only if the choice is slow."""
+
+    may_be_unused = ("timeouts",)
+
+    def nodes(self):
+        return {"debtor": Debtor()}
+
+    def promises(self):
+        return [always(lambda world: world["debtor"].reminders < 2**31, name="safe")]
