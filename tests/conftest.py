@@ -48,7 +48,19 @@ def _frozen_heap(request):
     gc.unfreeze()
 
 
-ENGINE_FOLDERS = ("counterexamples", "executors", "explorer", "invariants", "language", "oracle")
+PARTIAL_FOLDERS = (
+    "api",
+    "automatic",
+    "cli",
+    "counterexamples",
+    "executors",
+    "explorer",
+    "invariants",
+    "language",
+    "oracle",
+    "pytest_plugin",
+    "reports",
+)
 """Their tests run below the rules for whole designs, as do the modules with the mark ``partial_models``."""
 
 
@@ -56,7 +68,7 @@ ENGINE_FOLDERS = ("counterexamples", "executors", "explorer", "invariants", "lan
 def _below_the_rules(request):
     folder = request.path.relative_to(request.config.rootpath).parts[1]
     with pytest.MonkeyPatch.context() as patch:
-        if folder in ENGINE_FOLDERS or request.node.get_closest_marker("partial_models"):
+        if folder in PARTIAL_FOLDERS or request.node.get_closest_marker("partial_models"):
             from testkit.partial_models import turn_off_rules_for_whole_designs
 
             turn_off_rules_for_whole_designs(patch)

@@ -9,6 +9,12 @@ def turn_off_rules_for_whole_designs(monkeypatch):
     monkeypatch.setattr(f"{CONCLUSION}.rules.with_dead_parts", lambda check, promises, findings: findings)
     monkeypatch.setattr(f"{CONCLUSION}.rules.empty_promises", lambda *_: ())
     monkeypatch.setattr(f"{CONCLUSION}.slow_choices.required_choices", lambda _: frozenset())
+    monkeypatch.setattr("everyway.automatic.frontier.further_safety._Searches.with_cut", lambda *_: ())
+    monkeypatch.setattr("everyway.automatic.frontier.results.merging._goals_of_duplicates", lambda _: ())
+    # Without a budget, no fault is tried.
+    monkeypatch.setattr("everyway.api.omitted_faults.with_single_faults", lambda report, *_, **__: report)
+    monkeypatch.setattr("everyway.api.omitted_faults.checks_with_one_fault", lambda *_: ())
+    monkeypatch.setattr("everyway.testing._names_a_budget", lambda _: True)
     for code in (
         "message-without-handler",
         "promise-never-used",
