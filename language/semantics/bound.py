@@ -343,7 +343,10 @@ def _size_without_text(value: Any) -> float:
         return abs(value)
     if isinstance(value, Real):
         return abs(float(value)) if math.isfinite(value) else 0
-    return _size_of_compound(value)
+    try:
+        return _size_of_compound(value)
+    except TypeError:  # the fakes of production code have sets, lists and dicts, which the cache cannot hash
+        return _size_of_compound.__wrapped__(value)
 
 
 @lru_cache(maxsize=1_024)  # a log is measured again in many states

@@ -236,9 +236,8 @@ def test_a_trap_is_confirmed_after_the_other_nodes_have_stopped_retrying(monkeyp
 
 
 def test_a_limit_on_the_repeated_check_takes_no_verdict_away(monkeypatch):
-    monkeypatch.setattr(more_copies, "REPEAT_FACTOR", 1)
+    monkeypatch.setattr(more_copies, "REPEAT_FACTOR", 0.01)
     no_backlog = always(lambda world: len(world.in_flight()) < 2, name="no backlog")
-    monkeypatch.setattr(more_copies, "PROBE_STATES_IN_PYTHON", 10)
     report = check(service(Pinger()), [no_backlog, at_most(12), counts(possible, 12)], engine="reference")
     assert [verdict.outcome.value for verdict in report.verdicts] == ["violated", "holds", "holds"]
     assert report.assumptions[-1].text == "'at most 12' was decided only with up to 1 copy"

@@ -13,6 +13,7 @@ from everyway import Outcome, assume, check, climb, timeout
 from everyway.api.schedules import spell
 from everyway.cli.program import app
 from everyway.explorer.conclusion import further_search
+from everyway.language.semantics.bound import size_of
 from everyway.testing import CounterexampleFound, assert_holds, assert_kept, assert_survives, load_module
 
 pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
@@ -227,6 +228,23 @@ def test_an_omitted_promise_gives_no_pass_unless_the_promises_are_selected(tmp_p
     model = lock_with(tmp_path, USED, UNLISTED)
     assert check(model, crashes=0).outcome is Outcome.UNKNOWN
     assert check(model, "one lock", crashes=0).outcome is Outcome.HOLDS
+
+
+def test_an_omitted_promise_gives_no_pass_if_only_a_goal_remains(tmp_path):
+    goal = """
+        from everyway import possible
+
+        class Hopeful(Other):
+            def promises(self):
+                return [possible(lambda world: world["client"].locks == 1, name="locks")]
+    """
+    lock_with(tmp_path, USED, UNLISTED, goal)
+    assert check(load_module(tmp_path / "lock.py").Hopeful(), crashes=0).outcome is Outcome.UNKNOWN
+
+
+@pytest.mark.parametrize(("value", "size"), [({1, 2}, 2), ([[7]], 7), (({"key": [3]},), 3)])
+def test_the_mutable_values_of_a_fake_have_a_size(value, size):
+    assert size_of(value) == size
 
 
 def test_an_omitted_promise_may_be_listed(tmp_path):
