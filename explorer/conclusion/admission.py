@@ -16,7 +16,13 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditExtent, Decision, decide
 from everyway.explorer.engine import Explored
-from everyway.explorer.mistakes.vacuity import FAULT_NOT_TRIED, UNMET_PREMISE, UNUSED_BUDGET, notices
+from everyway.explorer.mistakes.vacuity import (
+    FAULT_NOT_TRIED,
+    UNMET_PREMISE,
+    UNUSED_BUDGET,
+    WITHOUT_HANDLER,
+    notices,
+)
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
@@ -99,7 +105,8 @@ def _never_happened(check: Check, first: Decision[Explored], ignored: Sequence[s
         return [
             notice
             for notice in found
-            if notice.rests_on is Basis.COMPLETE_SEARCH and notice.code not in ignored
+            if notice.rests_on is Basis.COMPLETE_SEARCH or notice.code == WITHOUT_HANDLER
+            if notice.code not in ignored
         ]
 
     suspects = suspects_in(check, first)

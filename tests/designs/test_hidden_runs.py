@@ -44,6 +44,12 @@ def test_an_unfinished_search_with_two_copies_gives_no_pass(monkeypatch):
     assert (verdict.outcome, "--copies" in verdict.why) == (Outcome.UNKNOWN, True)
 
 
+@pytest.mark.parametrize(("max_work", "outcome"), [(0.5, Outcome.UNKNOWN), (2, Outcome.HOLDS)])
+def test_the_automatic_search_passes_only_after_the_search_with_two_copies(max_work, outcome):
+    [standing] = climb("2pc", "agreement", within=math.inf, max_work=max_work, workers=1).standings
+    assert (standing.outcome, "--copies 1" in standing.why) == (outcome, outcome is Outcome.UNKNOWN)
+
+
 # Slow choices.
 
 TICKETS = DESIGNS["ticket_sale"].variables

@@ -1,8 +1,13 @@
 """Lets a model that is partial on purpose test one search. ``tests/designs`` tests the rules that this turns off."""
 
+from everyway.automatic.frontier.knowledge.implications import needs_more_copies
 from everyway.language.finding_kinds import KINDS
 
 CONCLUSION = "everyway.explorer.conclusion"
+
+
+def _needs_copies_under_durations(evidence, name, config):
+    return evidence.time_mode.is_timed and needs_more_copies(evidence, name, config)
 
 
 def turn_off_rules_for_whole_designs(monkeypatch):
@@ -11,6 +16,10 @@ def turn_off_rules_for_whole_designs(monkeypatch):
     monkeypatch.setattr(f"{CONCLUSION}.slow_choices.required_choices", lambda _: frozenset())
     monkeypatch.setattr("everyway.automatic.frontier.further_safety._Searches.with_cut", lambda *_: ())
     monkeypatch.setattr("everyway.automatic.frontier.results.merging._goals_of_duplicates", lambda _: ())
+    for module in ("planning.stages.safety", "results.withheld_passes", "results.further_results"):
+        monkeypatch.setattr(
+            f"everyway.automatic.frontier.{module}.needs_more_copies", _needs_copies_under_durations
+        )
     # Without a budget, no fault is tried.
     monkeypatch.setattr("everyway.api.omitted_faults.with_single_faults", lambda report, *_, **__: report)
     monkeypatch.setattr("everyway.api.omitted_faults.checks_with_one_fault", lambda *_: ())

@@ -75,7 +75,7 @@ def test_single_faults_come_first(checked):
 
 
 def test_agreement_survives_any_number_of_faults():
-    found = search(TwoPhaseCommit(), "agreement", max_work=2)
+    found = search(TwoPhaseCommit(), "agreement", max_work=0.5)
     assert lines(found, "agreement") == ["survives any number of faults"]
     json.dumps(as_json(found), allow_nan=False)
 

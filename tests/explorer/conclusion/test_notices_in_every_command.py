@@ -82,7 +82,7 @@ MISTAKES = {
     "message-never-sent": {"# server": "@on(Other)\n    def note(self):\n        return self.stay()"},
     "message-without-handler": SEND_OTHER,
     "message-always-ignored": SEND_OTHER
-    | {"# client": "@on(Other)\n    def note(self):\n        return self.stay()"},
+    | {"# server": "@on(Other)\n    def note(self):\n        return None"},
     "message-never-received": SEND_OTHER
     | {"# server": "@on(Other)\n    def note(self):\n        return LATER"},
     "unread-setting": {"# server": "can_crash: bool = False"},
@@ -111,6 +111,10 @@ TESTED_ELSEWHERE = {
     "faults-beyond-bound": "it is about the options: conclusion/test_fitted_faults.py",
     "satisfied-by-fault": "it needs liveness under faults: automatic/frontier/test_repairs.py",
     "unlimited-losses-outlasted": "it is about the options: designs/test_withheld_passes.py",
+    "dead-part": "it is a rule for whole designs: designs/test_hidden_runs.py",
+    "promise-empty": "it is a rule for whole designs: designs/test_finding_kinds.py",
+    "goal-needs-duplicate": "only the automatic search adds duplicates by itself",
+    "fault-not-tried": "it is about the options: designs/test_hidden_runs.py",
     "workers-unknown": "it needs calls: designs/test_withheld_passes.py",
     "crashes-not-tried": "only the automatic search adds crashes by itself",
     "bound-lowered": "only the automatic search chooses a bound",

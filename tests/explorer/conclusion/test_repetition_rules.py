@@ -8,15 +8,15 @@ from testkit.automata import automata, run_of
 
 from everyway import Outcome, always, eventually, possible
 from everyway.explorer import Check
-from everyway.explorer.conclusion import more_copies
+from everyway.explorer.conclusion import further_search, more_copies
 from everyway.explorer.conclusion.more_copies import Searches
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.decide import AuditExtent, Decision
 from everyway.explorer.engine import Allowance
 from everyway.explorer.safeguards.audit import Audit
 from everyway.explorer.safeguards.copies import UnconfirmedError, as_unconfirmed
-from everyway.explorer.verdict import Verdict
-from everyway.language.finding import POLL_WITHHELD, copies_bounded
+from everyway.explorer.verdict import UndecidedBy, Verdict
+from everyway.language.finding import copies_bounded
 
 BOUNDS = (1, 2, 4, 8)
 ENGINE, FIRST_WALKS = "engine", "first walks"
@@ -44,7 +44,7 @@ class Script:
         flaws = {flaw for flaw, bounds in self.flaws.items() if bound in bounds}
         verdicts = tuple(self._verdict(check.system, promise, is_probe) for promise in check.properties)
         search = SimpleNamespace(
-            statistics=SimpleNamespace(states=1, pruned=int("pruned" in flaws)),
+            statistics=SimpleNamespace(states=1, work=0, pruned=int("pruned" in flaws)),
             time_limit=SimpleNamespace(reason="interrupt" if "interrupted" in flaws else ""),
             is_complete=all(verdict.outcome is not Outcome.UNKNOWN for verdict in verdicts),
         )
@@ -67,6 +67,8 @@ class Script:
             return Verdict(promise, Outcome.UNKNOWN, rests_on_boundary=True)
         if result == "doubt":
             return as_unconfirmed(system, violation)
+        if result == "unknown":
+            return Verdict(promise, Outcome.UNKNOWN, undecided_by=UndecidedBy.LIMIT)
         return Verdict(promise, Outcome(result))
 
 
@@ -74,6 +76,7 @@ class Script:
 def search(monkeypatch):
     def run(script, kind=always, copies=None, may_repeat=True, **options):
         monkeypatch.setattr(more_copies, "decide", script)
+        monkeypatch.setattr(further_search, "decide", script)
         system = automata([(0, "choice", 0, "B!x", "B!y")], [], copies=copies)
         promises = [kind(lambda world: True, name=name) for name in script.results]
         check = evolve(Check(system, promises), **options)
@@ -99,7 +102,9 @@ def summary(searches):
         ("unknown", "unknown with 1"),
         ("boundary violated", "violated with 2"),
         ("holds holds", "holds with 1"),
-        ("holds unknown", "holds with 1"),
+        ("holds unknown", "unknown with 1"),
+        ("holds unknown/holds", "holds with 1"),
+        ("holds unknown/violated", "violated with 2"),
         ("holds violated", "violated with 2"),
         ("holds violated/unknown", "violated with 2"),
         ("holds doubt unknown", "doubt with 1"),
@@ -127,12 +132,17 @@ def test_only_an_audited_search_without_pruning_removes_a_doubt(search, flaw):
     )
 
 
-@pytest.mark.parametrize("flaw", ["wrong", "interrupted", "exact"])
-def test_nothing_follows_a_search_that_is_wrong_or_interrupted_or_withholds_nothing(search, flaw):
+@pytest.mark.parametrize("flaw", ["wrong", "exact"])
+def test_nothing_follows_a_search_that_is_wrong_or_withholds_nothing(search, flaw):
     assert summary(search(Script("holds violated", **{flaw: [1]}))) == "holds with 1"
 
 
-@pytest.mark.parametrize("options", [{"copies": 1}, {"may_repeat": False}, {"kind": possible}])
+def test_a_pass_is_withheld_if_the_search_with_two_copies_cannot_run(search):
+    assert summary(search(Script("holds holds", interrupted=[1]))) == "unknown with 1"
+    assert summary(search(Script("holds holds"), may_repeat=False)) == "unknown with 1"
+
+
+@pytest.mark.parametrize("options", [{"copies": 1}, {"kind": possible}])
 def test_nothing_follows_a_given_bound_or_a_reached_goal(search, options):
     assert summary(search(Script("holds violated"), **options)) == "holds with 1"
 
@@ -146,7 +156,8 @@ def test_an_unconfirmed_error_at_the_last_bound_is_raised(search, results, copie
 @pytest.mark.parametrize(
     ("results", "kind", "expected"),
     [
-        ("holds unknown", always, "holds violated with 2"),
+        ("holds holds/unknown", always, "holds violated with 2"),
+        ("holds unknown", always, "unknown violated with 2"),
         ("unknown holds", always, "holds violated with 2"),
         ("holds doubt unknown", always, "doubt violated with 2"),
         ("violated unknown", always, "violated violated with 2"),
@@ -164,21 +175,13 @@ def test_a_failed_audit_of_the_repetition_withdraws_an_earlier_pass(search):
 
 
 @pytest.mark.parametrize(
-    ("results", "names"), [("holds unknown", ["P"]), ("holds holds", []), ("violated unknown", [])]
+    ("results", "names"), [("holds holds/unknown", ["P"]), ("holds holds", []), ("violated unknown", [])]
 )
 def test_a_pass_from_an_earlier_search_names_its_bound(search, results, names):
-    findings = search(Script(results, "holds violated")).qualify([])
+    findings = search(Script(results, "holds violated")).passes_with_fewer_copies()
     assert [(finding.text, finding.is_assumption) for finding in findings] == [
         (f"'{name}' was decided only with up to 1 copy", True) for name in names
     ]
-
-
-@pytest.mark.parametrize(
-    ("results", "is_cut"), [("holds unknown", True), ("holds holds", False), ("violated", False)]
-)
-def test_the_assumption_about_copies_says_if_the_probe_was_cut(search, results, is_cut):
-    own, other = search(Script(results)).qualify([POLL_WITHHELD, copies_bounded(4)])
-    assert (own != POLL_WITHHELD, other) == (is_cut, copies_bounded(4))
 
 
 @pytest.mark.parametrize(

@@ -168,11 +168,11 @@ def test_a_pass_with_one_copy_does_not_outweigh_a_violation_with_two(search):
     assert search(Billing, settles).outcome is Outcome.UNKNOWN
 
 
-@pytest.mark.parametrize(("states", "is_cut"), [(3, True), (1000, False)])
-def test_a_pass_says_if_the_search_with_two_copies_was_cut(monkeypatch, states, is_cut):
+@pytest.mark.parametrize("states", [3, 1000])
+def test_the_search_with_two_copies_is_completed(monkeypatch, states):
     monkeypatch.setattr(more_copies, "PROBE_STATES_IN_PYTHON", states)
-    [assumption] = check(Jobs, recoverable(is_done), engine="reference").assumptions
-    assert assumption.text.endswith("only a part of that search was tried") == is_cut
+    report = check(Jobs, recoverable(is_done), engine="reference")
+    assert (report.outcome.value, [one.code for one in report.assumptions]) == ("holds", ["copy-withheld"])
 
 
 class Begin(Message): ...
