@@ -82,11 +82,13 @@ def test_a_named_fault_selects_one_check(everyway, options, code):
 @pytest.mark.parametrize(
     "options", ["--max-depth 20", "--search dfs", "--max-states 100", "--engine reference"]
 )
-def test_a_search_option_selects_a_check_that_has_no_faults_and_says_so(everyway, options):
+def test_a_search_option_selects_a_check_that_begins_without_faults(everyway, options):
     result = everyway("check", PAYMENT, *options.split())
     text = " ".join(result.stdout.split())
     assert result.exit_code == 0
-    assert f"no fault was tried: {options.split()[0]} selects one check. Name the faults too" in text
+    assert (
+        "The promise holds without faults" in text
+    )  # designs/test_hidden_runs.py has the faults that follow
     assert "violated" not in text
 
 

@@ -29,7 +29,7 @@ class Room(Protocol):
     def nodes(self):
         return {"lamp": Lamp()}
 """
-DIM = "def dim(self): return self.become(is_on=False)"
+DIM = "def dim_lamp(self): return self.become(is_on=False)"
 GUARDED = "def {0}(self): ...\n    @choice\n    def tell(self):\n        if self.{0}: return self.stay()"
 
 
@@ -44,7 +44,12 @@ def codes_of(folder, place, code, test=""):
 @pytest.mark.parametrize(
     ("place", "mistaken", "code", "right"),
     [
-        ("node", f"{DIM}  # see self.dim", "handler-without-decorator", f"{DIM}\n    STEPS = (switch, dim)"),
+        (
+            "node",
+            f"{DIM}  # see self.dim_lamp",
+            "handler-without-decorator",
+            f"{DIM}\n    STEPS = (switch, dim_lamp)",
+        ),
         ("node", GUARDED.format("is_free"), "method-not-called", GUARDED.format("on_change")),
         ("node", "can_cash = False", "misspelt-name", "@choice\n    def can_cash(self): ..."),
         ("protocol", "timeout = 5", "misspelt-name", "timeout = 5\n    patience = 2 * timeout"),
@@ -59,7 +64,7 @@ def test_a_name_that_has_an_effect_gets_no_notice(tmp_path, place, mistaken, cod
     [
         ("protocol", "faults = Faults(losses=1)", "unread-setting", "Room.faults"),
         ("protocol", "timeout = 5", "misspelt-name", "Room.timeout"),
-        ("node", DIM, "handler-without-decorator", "Lamp().dim()"),
+        ("node", DIM, "handler-without-decorator", "Lamp().dim_lamp()"),
     ],
 )
 def test_a_name_that_another_file_uses_gets_no_notice(tmp_path, place, declaration, code, use):
