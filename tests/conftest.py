@@ -61,14 +61,14 @@ PARTIAL_FOLDERS = (
     "pytest_plugin",
     "reports",
 )
-"""Their tests run below the rules for whole designs, as do the modules with the mark ``partial_models``."""
+"""Their tests run below the rules for whole designs, except in the modules with the mark ``all_rules``."""
 
 
 @pytest.fixture(autouse=True, scope="module")
 def _below_the_rules(request):
     folder = request.path.relative_to(request.config.rootpath).parts[1]
     with pytest.MonkeyPatch.context() as patch:
-        if folder in PARTIAL_FOLDERS or request.node.get_closest_marker("partial_models"):
+        if folder in PARTIAL_FOLDERS and not request.node.get_closest_marker("all_rules"):
             from testkit.partial_models import turn_off_rules_for_whole_designs
 
             turn_off_rules_for_whole_designs(patch)

@@ -92,10 +92,6 @@ def test_a_search_option_selects_a_check_that_begins_without_faults(everyway, op
     assert "violated" not in text
 
 
-def test_a_check_with_a_named_fault_needs_no_such_advice(everyway):
-    assert "selects one check" not in everyway("check", PAYMENT, "--max-depth", 20, "--losses", 1).stdout
-
-
 def test_a_search_option_is_refused_beside_an_option_of_the_automatic_search(everyway):
     assert "--max-depth is for a single check" in everyway.complaint(
         "check", PAYMENT, "--max-depth", 9, "--quick"

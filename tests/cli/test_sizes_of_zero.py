@@ -5,6 +5,8 @@ from attrs import frozen
 
 from everyway import Node, Protocol, always, choice, durable, every_step, parameter
 
+pytestmark = pytest.mark.all_rules
+
 
 @frozen
 class Writer(Node):
@@ -38,11 +40,11 @@ class Journal(Protocol):
 def test_the_size_that_gives_a_promise_content_is_named(everyway, options):
     result = everyway("check", f"{__file__}:Journal", *options.split())
     text = " ".join(result.stdout.split())
-    assert result.exit_code == 0
+    assert result.exit_code == 3
     assert text.startswith("journal, 0 spares, 0 log entries")
     assert "0 idlers" not in text
     assert (
-        'empty with 0 log entries, "short" reads nothing that changes; to test it, use --log-entries 1'
+        'undecided: with 0 log entries, "short" reads nothing that changes; to test it, use --log-entries 1'
         in text
     )
     assert "--spares" not in text

@@ -121,7 +121,7 @@ def test_the_models_on_shared_variables_have_the_stated_results() -> None:
 )
 def test_the_payment_of_the_page_on_calls_charges_twice_without_a_key(faults: Faults) -> None:
     with saved_as_module((ROOT / "docs" / "how-to/calls.md").read_text(encoding="utf-8")) as module:
-        assert check(module.Payment(), faults=Faults(duplicates=1)).outcome is Outcome.HOLDS
+        assert check(module.Payment(), faults=Faults(duplicates=1)).outcome is Outcome.UNKNOWN
         assert check(module.WithKey(), faults=faults).outcome is Outcome.HOLDS
         broken = [verdict for verdict in check(module.Payment(), faults=faults).verdicts if verdict.path]
     assert {verdict.property.name for verdict in broken} >= {"charged once", "honest decline"}

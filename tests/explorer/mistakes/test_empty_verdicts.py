@@ -165,10 +165,10 @@ class OtherStepper(Stepper):
 @pytest.mark.parametrize(
     ("base", "entry", "complaint"),
     [
-        (Alone, "stepp", "no message class or handler has that name. Did you mean 'step'"),
+        (Alone, "stepp", "no message class, handler or promise has that name. Did you mean 'step'"),
         (Alone, "zzz", "lists 'zzz'"),
         (Alone, Stepper.step, "Give its name as a string"),
-        (Counter, "cont", "no action has that name. Did you mean 'count'"),
+        (Counter, "cont", "no action or promise has that name. Did you mean 'count'"),
     ],
 )
 def test_an_unknown_name_in_may_be_unused_is_an_error(base, entry, complaint):

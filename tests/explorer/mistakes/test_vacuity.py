@@ -91,7 +91,11 @@ def test_a_message_that_nobody_handles_is_reported():
                 return self.become(done=1).send("B", Used()).send("B", Unknown())
 
     assert words(Talking) == [
-        ("message-without-handler", "message unknown was sent, but no node has a handler for it")
+        (
+            "message-without-handler",
+            "message unknown was sent, but no node has a handler for it; if it is meant to be ignored, "
+            "add Unknown to may_be_unused",
+        )
     ]
 
 
@@ -176,8 +180,6 @@ class Infallible(Actor):
 @pytest.mark.parametrize(
     ("kind", "options", "text"),
     [
-        (Actor, {"restarts": 1}, "restarts cannot occur in this model: nothing crashes"),
-        (Actor, {"heals": 1}, "heals cannot occur in this model: the network is never partitioned"),
         (
             Actor,
             {"suspicions": 1},

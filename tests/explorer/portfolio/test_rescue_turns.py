@@ -28,7 +28,7 @@ def rescued(monkeypatch):
     def run(promise, *, diagrams, reduced):
         require(DIAGRAMS, diagrams)
         require(REDUCED, reduced)
-        report = check(TwoPhaseCommit(), promise, crashes=1, max_states=100)
+        report = check(TwoPhaseCommit(), promise, crashes=1, copies=1, max_states=100)
         return report, [attempt.role for attempt in report.statistics.attempts[1:]]
 
     return run

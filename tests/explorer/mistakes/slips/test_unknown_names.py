@@ -380,7 +380,7 @@ premise = always(lambda world: True, when=lambda world: not is_in(world, "typo")
         (["right"], [Outcome.HOLDS]),
         (["right", "mistaken"], [Outcome.HOLDS, Outcome.UNKNOWN]),
         (["right", "premise"], [Outcome.HOLDS, Outcome.UNKNOWN]),
-        (["right", "goal"], [Outcome.UNKNOWN, Outcome.HOLDS]),
+        (["right", "goal"], [Outcome.UNKNOWN, Outcome.UNKNOWN]),
     ],
 )
 def test_only_the_promises_that_are_checked_count(load, names, outcomes):
