@@ -62,6 +62,8 @@ PARTIAL_FOLDERS = (
     "reports",
 )
 """Their tests run below the rules for whole designs, except in the modules with the mark ``all_rules``."""
+FOLDERS_WITH_NAMED_FAULTS = ("claims", "code", "models", "proofs", "published")
+"""Their tests state what holds under exactly the faults that they name. All other rules apply."""
 
 
 @pytest.fixture(autouse=True, scope="module")
@@ -72,6 +74,10 @@ def _below_the_rules(request):
             from testkit.partial_models import turn_off_rules_for_whole_designs
 
             turn_off_rules_for_whole_designs(patch)
+        elif folder in FOLDERS_WITH_NAMED_FAULTS:
+            from testkit.partial_models import try_only_named_faults
+
+            try_only_named_faults(patch)
         yield
 
 

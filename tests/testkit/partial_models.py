@@ -20,14 +20,13 @@ def turn_off_rules_for_whole_designs(monkeypatch):
         monkeypatch.setattr(
             f"everyway.automatic.frontier.{module}.needs_more_copies", _needs_copies_under_durations
         )
-    # Without a budget, no fault is tried.
+    try_only_named_faults(monkeypatch)
+    for code in ("message-without-handler", "promise-never-used", "fault-not-tried", "timeout-despite-messages"):
+        monkeypatch.setitem(KINDS, code, KINDS[code]._replace(withholds_pass=False))
+
+
+def try_only_named_faults(monkeypatch):
+    """Make an assertion or a command without a budget mean "no faults", whatever the kind of its model."""
     monkeypatch.setattr("everyway.api.omitted_faults.with_single_faults", lambda report, *_, **__: report)
     monkeypatch.setattr("everyway.api.omitted_faults.checks_with_one_fault", lambda *_: ())
     monkeypatch.setattr("everyway.testing._names_a_budget", lambda _: True)
-    for code in (
-        "message-without-handler",
-        "promise-never-used",
-        "fault-not-tried",
-        "timeout-despite-messages",
-    ):
-        monkeypatch.setitem(KINDS, code, KINDS[code]._replace(withholds_pass=False))
