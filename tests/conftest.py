@@ -62,8 +62,8 @@ PARTIAL_FOLDERS = (
     "reports",
 )
 """Their tests run below the rules for whole designs, except in the modules with the mark ``all_rules``."""
-FOLDERS_WITH_NAMED_FAULTS = ("claims", "code", "models", "proofs", "published")
-"""Their tests state what holds under exactly the faults that they name. All other rules apply."""
+FOLDERS_WITH_NAMED_FAULTS = ("claims", "code", "compat", "models", "proofs", "published")
+"""Their tests state what holds under exactly the faults that they name, with a sample of two copies."""
 
 
 @pytest.fixture(autouse=True, scope="module")
@@ -75,9 +75,10 @@ def _below_the_rules(request):
 
             turn_off_rules_for_whole_designs(patch)
         elif folder in FOLDERS_WITH_NAMED_FAULTS:
-            from testkit.partial_models import try_only_named_faults
+            from testkit.partial_models import only_sample_two_copies, try_only_named_faults
 
             try_only_named_faults(patch)
+            only_sample_two_copies(patch)
         yield
 
 

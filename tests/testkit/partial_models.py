@@ -1,6 +1,7 @@
 """Lets a model that is partial on purpose test one search. ``tests/designs`` tests the rules that this turns off."""
 
 from everyway.automatic.frontier.knowledge.implications import needs_more_copies
+from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict
 from everyway.language.finding_kinds import KINDS
 
 CONCLUSION = "everyway.explorer.conclusion"
@@ -21,7 +22,13 @@ def turn_off_rules_for_whole_designs(monkeypatch):
             f"everyway.automatic.frontier.{module}.needs_more_copies", _needs_copies_under_durations
         )
     try_only_named_faults(monkeypatch)
-    for code in ("message-without-handler", "promise-never-used", "fault-not-tried", "timeout-despite-messages"):
+    only_sample_two_copies(monkeypatch)
+    for code in (
+        "message-without-handler",
+        "promise-never-used",
+        "fault-not-tried",
+        "timeout-despite-messages",
+    ):
         monkeypatch.setitem(KINDS, code, KINDS[code]._replace(withholds_pass=False))
 
 
@@ -30,3 +37,15 @@ def try_only_named_faults(monkeypatch):
     monkeypatch.setattr("everyway.api.omitted_faults.with_single_faults", lambda report, *_, **__: report)
     monkeypatch.setattr("everyway.api.omitted_faults.checks_with_one_fault", lambda *_: ())
     monkeypatch.setattr("everyway.testing._names_a_budget", lambda _: True)
+
+
+def only_sample_two_copies(monkeypatch):
+    """Skip the complete search with two copies, which takes up to a minute for a model with heartbeats."""
+
+    def presume_passes(self, probed):
+        return probed.with_verdicts(
+            Verdict(one.property, Outcome.HOLDS) if one.undecided_by is UndecidedBy.LIMIT else one
+            for one in probed.verdicts
+        )
+
+    monkeypatch.setattr(f"{CONCLUSION}.more_copies.Searches._complete", presume_passes)

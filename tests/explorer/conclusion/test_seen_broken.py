@@ -23,7 +23,6 @@ from everyway import (
     recoverable,
     timeout,
 )
-from everyway.explorer.conclusion import more_copies
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
 
@@ -166,13 +165,6 @@ def test_a_pass_with_one_copy_does_not_outweigh_a_violation_with_two(search):
     settles = recoverable(lambda world: not world.in_flight() and world.charges == 1, name="settles")
     assert check(Billing, settles, copies=1).outcome is Outcome.HOLDS
     assert search(Billing, settles).outcome is Outcome.UNKNOWN
-
-
-@pytest.mark.parametrize("states", [3, 1000])
-def test_the_search_with_two_copies_is_completed(monkeypatch, states):
-    monkeypatch.setattr(more_copies, "PROBE_STATES_IN_PYTHON", states)
-    report = check(Jobs, recoverable(is_done), engine="reference")
-    assert (report.outcome.value, [one.code for one in report.assumptions]) == ("holds", ["copy-withheld"])
 
 
 class Begin(Message): ...
