@@ -344,6 +344,7 @@ class Persistent(Redlock):
 class ShyServer(Server):
     """Ignores requests after a restart, until every key that it may have lost has expired."""
 
+    clients: frozenset[NodeId] = frozenset()
     is_silent: bool = volatile(False)
 
     @restart
@@ -354,7 +355,7 @@ class ShyServer(Server):
     def set_if_absent(self, acquire: Acquire, client: NodeId) -> Steps:
         return None if self.is_silent else super().set_if_absent(acquire, client)
 
-    @timeout
+    @timeout(awaiting="clients")  # the silence outlasts the validity of each lock
     def speak_again(self) -> Steps:
         if self.is_silent:
             return self.become(is_silent=False)
@@ -369,6 +370,11 @@ class DelayedRestart(Redlock):
     variant = "delayed-restart"
     assumes = (assume("mutual exclusion", premature=0),)
     server_class = ShyServer
+
+    def nodes(self) -> dict[NodeId, Node]:
+        return super().nodes() | dict.fromkeys(
+            self.server_names, ShyServer(clients=frozenset(self.client_names))
+        )
 
 
 @frozen

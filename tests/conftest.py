@@ -52,6 +52,7 @@ PARTIAL_FOLDERS = (
     "api",
     "automatic",
     "cli",
+    "code",
     "counterexamples",
     "executors",
     "explorer",
@@ -62,7 +63,7 @@ PARTIAL_FOLDERS = (
     "reports",
 )
 """Their tests run below the rules for whole designs, except in the modules with the mark ``all_rules``."""
-FOLDERS_WITH_NAMED_FAULTS = ("claims", "code", "compat", "models", "proofs", "published")
+FOLDERS_WITH_NAMED_FAULTS = ("claims", "compat", "models", "proofs", "published")
 """Their tests state what holds under exactly the faults that they name, with a sample of two copies."""
 
 

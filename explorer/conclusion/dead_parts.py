@@ -60,6 +60,7 @@ def with_dead_parts(check: Check, promises: Sequence[Property], findings: Sequen
     suspects = {
         notice: parts for notice in notices(findings) if (parts := _parts_in(notice, check, promises))
     }
+    suspects = {notice: parts for notice, parts in suspects.items() if not any(map(_is_of_library, parts))}
     searches = _searches(evolve(check, properties=promises))
     while suspects and (search := next(searches, None)):
         further, max_work = search
@@ -123,6 +124,11 @@ def _returned_functions(system: TransitionSystem, suspects: Iterable[Finding]) -
     found = [one for node in nodes.values() for one in node._findings(nodes)]
     dead = {_function_part(one, system) for one in found}
     return {_function_part(one, system) for one in suspects} - dead
+
+
+def _is_of_library(part: Part) -> bool:
+    """Return whether a part is inherited from a model of the library, which uses all its parts."""
+    return getattr(part, "__module__", "").startswith("everyway.models.")
 
 
 def _messages_named(name: str, system: Any) -> list[type]:

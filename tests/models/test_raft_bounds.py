@@ -23,7 +23,10 @@ def length(model, prop, faults=None, **how):
 @pytest.mark.parametrize(("terms", "entries", "states"), [(1, 0, 12), (2, 0, 212), (1, 1, 81)])
 def test_figure_3_holds(terms, entries, states):
     report = check(Raft(terms=terms, entries=entries))
-    assert report.outcome is Outcome.HOLDS
+    assert report.outcome is (
+        Outcome.HOLDS if entries else Outcome.UNKNOWN
+    )  # promises about an empty log say nothing
+    assert all(one.outcome is Outcome.HOLDS or "with 0 entries" in one.why for one in report.verdicts)
     assert report.statistics.states == states
 
 
