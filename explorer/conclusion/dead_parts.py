@@ -65,7 +65,7 @@ def with_dead_parts(check: Check, promises: Sequence[Property], findings: Sequen
     while suspects and (search := next(searches, None)):
         further, max_work = search
         defined = _defined_parts(further)
-        defined |= {parts for notice in suspects if (parts := _function_part(notice, further.system))}
+        defined |= {part for notice in suspects if (part := _function_part(notice, further.system))}
         if any(parts & defined for parts in suspects.values()):
             with suppress(EverywayError):  # the model need not be written for these faults
                 used = _used_parts(further.system, search_briefly(further, max_work).search.statistics)

@@ -17,6 +17,7 @@ from everyway.explorer.decide import Decision
 from everyway.explorer.engine import Explored
 from everyway.explorer.engines.bounded_search import schedule_of_error
 from everyway.explorer.engines.reference.sample import Sample
+from everyway.explorer.portfolio.adapters.reduced import REDUCED
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.explorer.verdict import Outcome, Path, UndecidedBy, Verdict, Visit
 from everyway.invariants.machinery.property import Property
@@ -157,7 +158,7 @@ def _search_once(
 def _needs_search(check: Check, verdict: Verdict, first: Decision[Explored]) -> bool:
     """Return whether a verdict is a pass of safety with late timeouts. In the reduced search they fire at any time."""
     is_reduced = any(
-        attempt.engine == "reduced" and verdict.property.name in attempt.decided
+        attempt.engine == REDUCED.name and verdict.property.name in attempt.decided
         for attempt in first.search.statistics.attempts
     )
     is_included = is_reduced and has_only_early_timers(check.system)
