@@ -12,7 +12,7 @@ from everyway.testing import assert_explained, assert_holds, assert_violated
 
 @pytest.mark.slow
 def test_all_promises_hold_without_faults():
-    assert_holds(Payment())
+    assert_holds(Payment(), crashes=0)
 
 
 @pytest.mark.slow

@@ -60,6 +60,7 @@ def deaf(world):
 
 @frozen
 class Pings(Protocol):
+    may_be_unused = ("senders_are_done", "pings_go_back", "pings_were_sent", "deaf")
     clients: int = parameter(2, at_least=1)
 
     def nodes(self):
