@@ -65,6 +65,7 @@ class Shop(Node):
 
 class Right(Protocol):
     checks_holder = True
+    may_be_unused = ("timeouts",)  # the hold expires only while a buyer is slow
 
     def nodes(self):
         return {"ann": Buyer(), "bob": Buyer(), "shop": Shop(self.checks_holder)}
