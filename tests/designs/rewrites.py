@@ -13,6 +13,7 @@ class Nudge(everyway.Message): ...
 class Nudged(everyway.Message): ...
 
 
+@attrs.frozen
 class Visitor(everyway.Node):
     can_fail = False
     visits: int = everyway.durable(0)
@@ -62,12 +63,15 @@ def add_nodes(design, version):
     if not design.node_names:
         return None
     return evolve(
-        design, model_source=f"import everyway\n{design.model_source}{BYSTANDERS.format(version=version)}"
+        design,
+        model_source=f"import attrs, everyway\n{design.model_source}{BYSTANDERS.format(version=version)}",
     )
 
 
 def rename_fields(design, _):
     """Give the fields of the design's classes, and the attributes of its fakes, other names everywhere."""
+    if "everyway.invariants" in design.model_source + design.promise_source:
+        return None  # a module of promises prescribes the names
     model, promises = ast.parse(design.model_source), ast.parse(design.promise_source)
     used = set(re.findall(r"\w+", design.model_source + design.promise_source))
     reserved = (

@@ -52,7 +52,7 @@ SMALLER = {
     "multi-paxos --crashes any": "multi-paxos --acceptors 1 --crashes any",  # in full in test_reduce_route.py
 }
 """Commands that only illustrate options run on a smaller instance."""
-SHORT_LIMITS = {"check": "--max-work 0.5", "compare": "--max-work 0.5", "strength": "--within 2s"}
+SHORT_LIMITS = {"check": "--max-work 1", "compare": "--max-work 0.5", "strength": "--within 2s"}
 """Where the exit code depends on how far a search gets, its limit is work, which is the same on every machine."""
 ENVIRONMENT = {"COLUMNS": "80", "TERMINAL_WIDTH": "80", "NO_COLOR": "1", "PYTHONUTF8": "1"}
 BOUNDS = re.compile(

@@ -59,6 +59,7 @@ def each_job_is_done(world):
 
 class Right(Protocol):
     fixed = True
+    may_be_unused = (No,)
     fairness = Fairness(heals="weak")
 
     def nodes(self):

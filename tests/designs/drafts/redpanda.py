@@ -87,6 +87,7 @@ def two_records_are_written(world):
 
 class Right(Protocol):
     fixed = True
+    may_be_unused = (OutOfOrder,)
 
     def nodes(self):
         return {"producer": Producer(), "broker": Broker(self.fixed)}

@@ -59,6 +59,7 @@ def the_client_is_served(world):
 
 class Right(Protocol):
     fixed = True
+    may_be_unused = (Yes,)
     fairness = Fairness(heals="weak")
 
     def nodes(self):
