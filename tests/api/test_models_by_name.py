@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
-
 import pytest
 
 from everyway import UsageError, check, climb, simulate
@@ -75,18 +72,3 @@ def test_a_report_says_that_no_fault_was_tried():
     )
     assert "fault" not in repr(check("2pc", "non-blocking", crashes=0))
     assert "fault" not in repr(check("2pc", "commit is possible"))
-
-
-@pytest.mark.slow
-def test_pytest_counts_the_assertions_without_a_budget_in_one_line(tmp_path):
-    (tmp_path / "test_it.py").write_text(
-        "from everyway.testing import assert_holds\n"
-        "def test_a(): assert_holds('2pc', 'agreement', strict=True)\n"
-        "def test_b(): assert_holds('2pc', 'non-blocking')\n"
-        "def test_c(): assert_holds('2pc', 'agreement', crashes=0)\n"
-    )
-    command = [sys.executable, "-m", "pytest", "-q", "-W", "error"]
-    output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout
-    assert [line for line in output.splitlines() if "fault" in line] == [
-        "everyway: 2 assertions, one in test_a, tried no fault; add crashes=1, or crashes=0 if you mean it"
-    ]

@@ -57,7 +57,7 @@ def run(tmp_path):
 
 
 def test_only_rank_zero_prints(run):
-    alone, together = run("check 2pc --crashes 1"), run("check 2pc --crashes 1 --on mpi:2")
+    alone, together = (run(f"check 2pc --crashes 1 --copies 1{on}") for on in ("", " --on mpi:2"))
     assert together.returncode == alone.returncode == 1
     assert together.stdout.splitlines()[:-1] == alone.stdout.splitlines()[:-1]  # the last line has the time
     refused = run("check 2pc --on mpi:2")
