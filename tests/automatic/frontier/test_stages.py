@@ -132,7 +132,8 @@ def test_all_faults_are_tried_at_once_although_fewer_have_infinitely_many_states
         if lines(progress.preview()) == expected:
             raise KeyboardInterrupt
 
-    assert lines(search(Rounds(), 5, on_progress=stop)) == expected
+    interrupted = "undecided: interrupted before slow choices and cut links were tried"
+    assert lines(search(Rounds(), 5, on_progress=stop)) == [*expected, interrupted]
 
 
 @pytest.mark.usefixtures("without_reduced_search")
