@@ -24,9 +24,10 @@ from .checks.tasks import CheckTemplate
 from .climb import Climb, FurtherSearch
 from .frontier import Ending
 from .knowledge.bugs import has_found_bug
-from .knowledge.implications import is_held
+from .knowledge.implications import holds_with_any_copies, is_held, is_held_by_reduction, may_withhold
 from .space.axes import Axis
 from .space.configurations import Configuration
+from .space.inference import free_faults
 
 MIN_WORK = 5.0
 """Each search gets half the budget of the first one, but at least this much."""
@@ -126,6 +127,7 @@ class _Searches:
             one
             for one in names
             if is_held(evidence, one, cell) and self._space.is_within_assumptions(one, cell)
+            if not self._covers_cuts(one, cell)
         ]
         if not names or "partitions" not in evidence.coverage.struck:
             return
@@ -142,6 +144,18 @@ class _Searches:
         second.evidence.bounding.is_enabled = evidence.bounding.is_enabled
         _run(second)
         yield FurtherSearch(second, {second.evidence.space.alone(axis, 1): names}, CUT_UNFINISHED)
+
+    def _covers_cuts(self, name: str, partitioned: Configuration) -> bool:
+        """Return whether a pass of the reduced search under a partition is one under a cut too.
+
+        It is if a cut only delays and loses messages, as that search allows any delay and any early timeout.
+        """
+        evidence, system = self._evidence, self._evidence.check.system
+        if "cuts" not in free_faults(system) or system.roster.observers:
+            return False
+        if may_withhold(evidence, partitioned):
+            return holds_with_any_copies(evidence, name, partitioned)
+        return is_held_by_reduction(evidence, name, partitioned)
 
     def _new_search(
         self,

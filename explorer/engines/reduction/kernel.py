@@ -13,7 +13,7 @@ from pathlib import Path
 from everyway.explorer.control.unraisable import CallbackErrors
 from everyway.explorer.engines.tables.kernel import load_library
 
-from .conditions import NotReducibleError
+from .conditions import MESSAGES_GROW, NotReducibleError
 
 NONE = -1
 """Stands for a missing number, and for the cost of a fault that is impossible."""
@@ -147,5 +147,5 @@ class Kernel:
             count = self.exchange.result_count
             return list(self.exchange.result[:count]) if count else []
         if status == _Status.INBOX_TOO_LONG:
-            raise NotReducibleError("the messages in flight keep growing")
+            raise NotReducibleError(MESSAGES_GROW)
         raise MemoryError

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
 MIN_OPERATIONS, OPERATIONS_PER_ALLOWED_STATE = 2_000_000, 5
 """The search gives up after this many operations, plus this many for each state of the limit on states."""
+MAX_REPEATS = 50
+"""A search that may give up does so once this many duplicates of one message in a row have each changed a node."""
 
 
 class ReducedEngine(SearchEngine["ReducedSearch"]):
@@ -73,5 +75,5 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
 
 
 REDUCED = ReducedEngine()
-REDUCED_WITH_REPEAT_LIMIT = ReducedEngine(max_repeats=50)
+REDUCED_WITH_REPEAT_LIMIT = ReducedEngine(MAX_REPEATS)
 """Gives up early on duplicates that keep changing a node. A single check goes on, because a counter may have a cap."""

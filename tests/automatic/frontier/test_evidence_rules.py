@@ -486,7 +486,7 @@ def test_only_a_complete_search_without_reduction_gives_the_size_of_a_configurat
     add(evidence, at(losses=1), states=7, is_cut=True)
     add(evidence, at(losses=2), holds(SAFE), states=3, is_from_reduced_search=True)
     assert evidence.sizes == {at(): 12, at(losses=1): 14}
-    assert (set(evidence.complete), evidence.cut, evidence.reduced) == (
+    assert (set(evidence.complete), evidence.cut, set(evidence.reduced)) == (
         {at()},
         {at(losses=1)},
         {at(losses=2)},

@@ -108,7 +108,7 @@ class CheckResult:
     largest_sizes: Mapping[str, float] = field(factory=dict, eq=False, kw_only=True)
     """How far each part of the state has grown in a probe that found no endless one."""
     obstacles: Mapping[str, str] = field(factory=dict, eq=False, kw_only=True)
-    """Why a search with durations has left a promise undecided, by its name, if more is known than its limit."""
+    """By name, why a search with durations or after the last fault has left a promise undecided."""
     lacks_dead_messages: bool = field(default=False, eq=False)
     """Whether a complete search that removes dead messages has found none."""
     lacks_symmetry: bool = field(default=False, eq=False)

@@ -48,13 +48,16 @@ def add_result(
     rises = rises if result.is_pruned else UNBOUNDED
     added = [_add_verdict(evidence, config, verdict, result, rises) for verdict in result.verdicts]
     for name, why in result.obstacles.items():
-        evidence.timed_obstacles[name, config] = why
+        if evidence.time_mode.is_timed:
+            evidence.timed_obstacles[name, config] = why
+        else:
+            evidence.unconfirmed_progress[name] = why
     for name, counts in result.witness_faults.items():
         evidence.witness_faults[name, config] = counts
     if not result.is_from_reduced_search:
         _add_size(evidence, config, result, rises)
     elif result.held:
-        evidence.reduced.add(config)
+        evidence.reduced[config] = result.held | evidence.reduced.get(config, frozenset())
     add_difference(evidence, result.difference)
     return any(added)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Ending
-from everyway.automatic.frontier.knowledge.doubted import rests_on_boundary
+from everyway.automatic.frontier.knowledge.doubted import rests_on_boundary, unfollowed_promises
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.implications import (
     has_stalled,
@@ -13,6 +13,8 @@ from everyway.automatic.frontier.knowledge.implications import (
     open_promises,
 )
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
+from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.explorer.decide.after_faults import AFTER_FAULTS, describe_obstacle
 from everyway.explorer.growth.parts import Growth
 from everyway.explorer.growth.probe import MAX_SECONDS, probe_growth, with_room_for_jumps
 from everyway.explorer.verdict import Verdict, weakest
@@ -36,7 +38,20 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
             return obstacle
     if climb.ended_by is Ending.BUG:
         return "the search ended soon after the bug"
-    return _limit_reached(climb, config)
+    return _limit_reached(climb, config) + _obstacle_after_faults(evidence, config)
+
+
+def _obstacle_after_faults(evidence: Evidence, config: Configuration) -> str:
+    """Return a clause on what has kept the search after the last fault from confirming progress, if anything has."""
+    names = open_promises(evidence, config) | unfollowed_promises(evidence, config)
+    for name, prop in evidence.properties.items() if config != evidence.space.default else ():
+        if name in names and prop.kind in REPAIRABLE and not has_stalled(evidence, name, config):
+            why = AFTER_FAULTS.obstacle(evidence.check_at(config), prop) or evidence.unconfirmed_progress.get(
+                name
+            )
+            if why:
+                return f"; {describe_obstacle(why)}"
+    return ""
 
 
 def _limit_reached(climb: Climb, config: Configuration) -> str:
