@@ -21,6 +21,7 @@ from .choices import pick
 from .databases.database import sqlite
 from .postgres import postgres
 from .process import client, no_mistakes, process, worker
+from .retrying import retry
 from .service import service
 
-__all__ = ["client", "no_mistakes", "pick", "postgres", "process", "service", "sqlite", "worker"]
+__all__ = ["client", "no_mistakes", "pick", "postgres", "process", "retry", "service", "sqlite", "worker"]

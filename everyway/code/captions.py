@@ -6,17 +6,22 @@ import linecache
 import os
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from types import FrameType
 from typing import Any
 
 from attrs import frozen
 
+from everyway.inspection.ownership import Owner, owner_of
+from everyway.inspection.references import names_in
 from everyway.language import NodeId
 from everyway.support.naming import shown
 
 from .messages import Request
 
 Line = tuple[str, int]
-"""A file and a line number, which is 0 for a task that has not started."""
+"""A file and a line number."""
+Citation = tuple[Line, ...]
+"""The line at which a task waits, after the caller's line if it is in a helper. Empty if the task has not started."""
 
 
 @frozen
@@ -25,35 +30,77 @@ class Position:
 
     request: Request
     caller: NodeId | None
-    line: Line
-    calls: tuple[tuple[Request, Line], ...]
+    citation: Citation
+    calls: tuple[tuple[Request, Citation], ...]
     """Its open calls, each with the line that made it; this may be in a task that it started."""
-    subtasks: tuple[Line, ...]
+    subtasks: tuple[Citation, ...]
     """The lines at which the tasks that it started wait."""
 
     def source(self, sent: Sequence[Any], before: Sequence[Position]) -> str:
         """Return the line that made one of the calls ``sent``, or that a subtask has just reached, or else its own."""
         earlier = [one for one in before if (one.request, one.caller) == (self.request, self.caller)]
         calls = Counter(self.calls) - Counter(call for one in earlier for call in one.calls)
-        lines = [line for call, line in (*calls, *self.calls) if call in sent]
-        if any(one.line == self.line for one in earlier):
-            lines += Counter(self.subtasks) - Counter(line for one in earlier for line in one.subtasks)
-        return format_line(next((line for line in lines if line[1]), self.line))
+        citations = [citation for call, citation in (*calls, *self.calls) if call in sent]
+        if any(one.citation == self.citation for one in earlier):
+            citations += Counter(self.subtasks) - Counter(task for one in earlier for task in one.subtasks)
+        return format_citation(next(filter(None, citations), self.citation))
 
 
-def format_line(line: Line) -> str:
-    """Return the file, number and text of a line."""
-    file, number = line
-    if not number:
-        return ""
-    return f"{os.path.basename(file)}:{number} {linecache.getline(file, number).strip()}".strip()
+def cite(task: Any, call: Request | None = None, job_task: Any = None) -> Citation:
+    """Return where a task waits.
+
+    Args:
+        task: the task.
+        call: the call that it awaits. A helper that does not name the method, such as ``retry(call)``, is left out.
+        job_task: the task of the request. It is cited instead if it names the method and ``task`` does not.
+    """
+    frames = _waiting_frames(task)
+    if call is not None:
+        frames = _up_to_mention(frames, call) or _up_to_mention(_waiting_frames(job_task), call) or frames
+    if not frames:
+        return ()
+    *outer, innermost = frames
+    callers = [frame for frame in outer if not _is_wrapper(frame, innermost)]
+    return tuple((frame.f_code.co_filename, frame.f_lineno) for frame in (*callers[-1:], innermost))
+
+
+def _waiting_frames(task: Any) -> list[FrameType]:
+    """Return the frames of a task's coroutines, the outermost first: the user's, or else those of libraries."""
+    frames: dict[Owner, list[FrameType]] = {owner: [] for owner in Owner}
+    running = task.get_coro() if task else None
+    while (frame := getattr(running, "cr_frame", None)) is not None:
+        frames[owner_of(frame.f_globals)].append(frame)
+        running = running.cr_await  # type: ignore[union-attr]
+    return frames[Owner.USER] or frames[Owner.LIBRARY]
+
+
+def _up_to_mention(frames: list[FrameType], call: Request) -> list[FrameType]:
+    """Return the frames up to the innermost one whose function names the method of a call."""
+    frames = frames.copy()
+    while frames and call.method not in names_in(frames[-1].f_code, strings=True):
+        frames.pop()
+    return frames
+
+
+def _is_wrapper(frame: FrameType, inner: FrameType) -> bool:
+    """Return whether a frame seems to be a decorator's: a closure that does not name the function of ``inner``."""
+    closure = frame.f_code.co_freevars
+    return bool(closure) and inner.f_code.co_name not in (*closure, *names_in(frame.f_code))
+
+
+def format_citation(citation: Citation) -> str:
+    """Return the file, number and text of each line."""
+    return " → ".join(
+        f"{os.path.basename(file)}:{number} {linecache.getline(file, number).strip()}".strip()
+        for file, number in citation
+    )
 
 
 def moved_task(before: Sequence[Position], after: Sequence[Position]) -> tuple[Position, bool] | None:
     """Return the task that a step moved, and whether it ended; then the position is the one that it resumed from."""
     arrived, left = Counter(after) - Counter(before), Counter(before) - Counter(after)
     if arrived:
-        return max(arrived, key=lambda one: bool(one.line[1])), False
+        return max(arrived, key=lambda one: bool(one.citation)), False
     return (next(iter(left)), True) if left else None
 
 

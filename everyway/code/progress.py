@@ -8,6 +8,7 @@ from typing import Any
 from everyway.language import NodeId
 from everyway.support.naming import enumerated, spaced
 
+from .captions import Citation
 from .program import History, Program
 from .runtime.execution import ProcessRun
 from .runtime.sandbox import Sandbox, run_sandboxed
@@ -43,8 +44,15 @@ class Progress:
 
     @property
     def lines(self) -> tuple[tuple[str, int], ...]:
-        """The running functions, each with the line at which it waits."""
-        return tuple((spaced(one.request.method), one.line[1]) for one in self.positions)
+        """The running functions, each with the line at which it waits or calls a helper; 0 if it has not started."""
+        return tuple(
+            (spaced(one.request.method), one.citation[0][1] if one.citation else 0) for one in self.positions
+        )
+
+    @property
+    def waits(self) -> tuple[tuple[str, Citation], ...]:
+        """The running functions, each with the lines at which it waits."""
+        return tuple((one.request.method, one.citation) for one in self.positions)
 
     def __eq__(self, other: object) -> bool:
         return self is other or (

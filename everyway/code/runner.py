@@ -12,7 +12,7 @@ from everyway.language.message import Call
 from everyway.language.purity.determinism import confirming, is_repeating, set_order_was_used
 from everyway.support.naming import enumerated
 
-from .captions import Line
+from .captions import Citation
 from .choices import Choices, each_execution
 from .coverage import Coverage
 from .messages import Request, at_node
@@ -109,8 +109,8 @@ class Runner:
         request: Request,
         received: Any,
         sent: Sequence[Any],
-    ) -> Line:
-        """Return the line at which a step ended the function for ``request``; line 0 if that is not certain."""
+    ) -> Citation:
+        """Return the line at which a step ended the function for ``request``; none if that is not certain."""
 
         def matches(history: History) -> bool:
             event = history[-1].event
@@ -127,7 +127,7 @@ class Runner:
             for history in self._endings.get((id, before, after), ())
             if matches(history)
         }
-        return (lines.pop() if len(lines) == 1 else None) or ("", 0)
+        return (lines.pop() if len(lines) == 1 else None) or ()
 
     def _successors(self, id: NodeId, progress: Progress, event: Event) -> Successors:
         def execute(choices: Choices) -> list[tuple[Effects, Progress]]:
@@ -189,7 +189,7 @@ class Runner:
         effects, after = known[0]
         turn = after.history[-1]
         # One interleaving stands for all others that run the same lines.
-        call_key = (progress.lines, after.lines, effects) if progress.is_paused else progress, id, turn.event
+        call_key = (progress.waits, after.waits, effects) if progress.is_paused else progress, id, turn.event
         if call_key in self._confirmed:
             return
         with confirming(self._confirmed, call_key):

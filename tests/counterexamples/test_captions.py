@@ -1,6 +1,7 @@
 """Diagrams show the source lines of code, short calls, and shared variables in their own column."""
 
 import asyncio
+import functools
 import itertools
 import re
 from xml.etree import ElementTree
@@ -12,7 +13,7 @@ from testkit.svg_boxes import words_of
 from testkit.terminal_text import to_text
 
 from everyway import Protocol, always, every_step
-from everyway.code import client, process, service
+from everyway.code import client, process, retry, service
 from everyway.code.messages import Request, Result, encode_value
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.wording.abbreviations import abbreviate
@@ -154,6 +155,85 @@ def test_a_subtask_that_sleeps_shows_its_own_line():
         "await asyncio.sleep(1)",
         "await tally.add(2)",
     ]
+
+
+async def attempt(call, *arguments):
+    async with asyncio.timeout(5):
+        return await call(*arguments)
+
+
+async def attempt_by_name(node, method, amount):
+    return await attempt(getattr(node, method), amount)
+
+
+async def add_twice(tally):
+    await asyncio.sleep(1)
+    await tally.add(2)
+
+
+def logged(function):
+    @functools.wraps(function)
+    async def wrapper(*arguments, **named):
+        return await function(*arguments, **named)
+
+    return wrapper
+
+
+@logged
+async def add_logged(tally):
+    await tally.add(2)
+
+
+async def through_a_helper(tally):
+    await attempt(tally.add, 2)
+
+
+async def through_two_helpers(tally):
+    await attempt_by_name(tally, "add", 2)
+
+
+async def through_a_lambda(tally):
+    await attempt(lambda: tally.add(2))
+
+
+async def through_retry(tally):
+    await retry(tally.add, 2)
+
+
+async def through_a_subtask(tally):
+    await asyncio.gather(attempt(tally.add, 2))
+
+
+async def through_a_step(tally):
+    await add_twice(tally)
+
+
+async def through_a_decorator(tally):
+    await add_logged(tally)
+
+
+@pytest.mark.parametrize(
+    ("function", "lines"),
+    [
+        (through_a_helper, ["await attempt(tally.add, 2)"]),
+        (through_two_helpers, ['await attempt_by_name(tally, "add", 2)']),
+        (through_a_lambda, ["await attempt(lambda: tally.add(2))"]),
+        (through_retry, ["await retry(tally.add, 2)"]),
+        (through_a_subtask, ["await asyncio.gather(attempt(tally.add, 2))"]),
+        (add_logged, ["await tally.add(2)"]),
+        (through_a_decorator, ["await add_logged(tally) → await tally.add(2)"]),
+        (
+            through_a_step,
+            [
+                "await add_twice(tally) → await asyncio.sleep(1)",
+                "await add_twice(tally) → await tally.add(2)",
+            ],
+        ),
+    ],
+)
+def test_a_call_through_a_helper_cites_the_line_of_the_caller(function, lines):
+    found = lines_of(function, lambda w: not w["tally"].total)
+    assert [re.sub(r"test_captions.py:\d+ ", "", line) for line in found] == lines
 
 
 def test_the_rows_of_a_step_property_say_which_state_they_are_from():

@@ -65,7 +65,7 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
         ("docs/reference/library.md", 0),
         ("docs/applications/consistency.md", 0),
         ("docs/how-to/liveness.md", 0),
-        pytest.param("docs/applications/check-your-code.md", 1, marks=pytest.mark.slow),
+        pytest.param("docs/applications/check-your-code.md", 2, marks=pytest.mark.slow),
     ],
 )
 def test_the_examples_of_a_page_run_and_their_tests_pass(page: str, tests: int) -> None:

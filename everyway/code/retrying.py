@@ -1,0 +1,59 @@
+"""Repeats a call that times out, for designs that are written as ``async def`` functions."""
+
+import asyncio
+import inspect
+import math
+import sys
+from collections.abc import Awaitable, Callable
+from typing import Literal, NoReturn
+
+from everyway.inspection.places import calling_place
+from everyway.language import ModelError
+
+
+async def retry[T](
+    call: Callable[..., Awaitable[T]],
+    *arguments: object,
+    attempts: int | Literal["any"] = "any",
+    within: float = 5,
+) -> T:
+    """Return ``await call(*arguments)``, and repeat the call whenever it times out.
+
+    An attempt that has timed out may still take effect, even after a later one.
+
+    Args:
+        call: a method of another node, or an ``async def`` function. Use ``functools.partial`` for keyword arguments.
+        arguments: its positional arguments.
+        attempts: the largest number of calls, or ``"any"``.
+        within: the time limit of each attempt, in seconds.
+
+    Raises ``TimeoutError`` if the last attempt times out. Any other exception ends the attempts at once.
+    """
+    _check_arguments(call, attempts, within)
+    while True:
+        try:
+            async with asyncio.timeout(within):
+                return await call(*arguments)
+        except TimeoutError:
+            if attempts == 1:
+                raise
+            if attempts != "any":  # an unlimited count would make the state space infinite
+                attempts -= 1
+
+
+def _check_arguments(call: object, attempts: object, within: object) -> None:
+    if inspect.iscoroutine(call):
+        call.close()
+        name = call.__qualname__
+        _refuse(f"a call of {name}, which can be awaited only once.\nWrite retry({name}, ARGUMENT, ...).")
+    if not callable(call):
+        _refuse(f"{call!r}, which is no function.\nWrite retry(node.method, ARGUMENT, ...).")
+    if attempts != "any" and not (type(attempts) is int and attempts > 0):
+        _refuse(f'attempts={attempts!r}.\nGive a positive integer or "any".')
+    if isinstance(within, bool) or not (isinstance(within, int | float) and 0 < within < math.inf):
+        _refuse(f"within={within!r}.\nGive a positive number of seconds, such as within=5.")
+
+
+def _refuse(argument: str) -> NoReturn:
+    place = calling_place(sys._getframe())
+    raise ModelError(f"{place or 'the code'}, gives retry {argument}", place=place)

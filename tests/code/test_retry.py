@@ -1,0 +1,101 @@
+"""``retry`` repeats a call that times out, and refuses wrong arguments."""
+
+import asyncio
+from functools import partial
+
+import pytest
+from shop import Nodes, Shop, Trade, ends
+from testkit.faulty_models import counterexample
+
+from everyway import ModelError, always, check
+from everyway.code import retry, service, worker
+
+
+def test_a_call_is_repeated_as_often_as_allowed():
+    async def buy(shop):
+        return await retry(shop.sell, attempts=2)
+
+    assert ends(buy) == {(1, 1)}
+    assert ends(buy, losses=3) == {
+        (1, 1),
+        (2, 2),
+        *((TimeoutError, sold) for sold in range(3)),
+    }
+
+
+def test_unlimited_attempts_give_a_finite_state_space():
+    async def buy(shop):
+        try:
+            await retry(shop.fail)
+        except LookupError:
+            return "sold out"
+
+    assert ends(buy, losses="any") == {("sold out", 0)}
+
+
+@pytest.mark.parametrize(("within", "outcome"), [(2.9, (TimeoutError, 0)), (3.1, (None, ("late",)))])
+def test_each_attempt_has_a_time_limit(within, outcome):
+    async def note(shop, what):
+        await asyncio.sleep(3)
+        await shop.note(what)
+
+    async def buy(shop):
+        await retry(partial(note, shop), "late", attempts=2, within=within)
+
+    assert ends(buy) == {outcome}
+
+
+def test_it_runs_outside_a_check():
+    calls = []
+
+    async def flaky(name):
+        calls.append(name)
+        if len(calls) < 3:
+            raise TimeoutError
+        return name
+
+    assert asyncio.run(retry(flaky, "ann")) == "ann"
+    assert calls == ["ann"] * 3
+
+
+@pytest.mark.parametrize(
+    ("start", "problem"),
+    [
+        (lambda shop: retry(shop.sell()), r"a call of shop.sell, .*\nWrite retry\(shop.sell, "),
+        (lambda shop: retry("sell"), "'sell', which is no function"),
+        (lambda shop: retry(shop.sell, attempts=0), "attempts=0"),
+        (lambda shop: retry(shop.sell, attempts=None), "attempts=None"),
+        (lambda shop: retry(shop.sell, within="5s"), "within='5s'"),
+        (lambda shop: retry(shop.sell, within=0), "within=0"),
+    ],
+)
+def test_wrong_arguments_are_refused_even_if_the_code_catches_everything(start, problem):
+    async def buy(shop):
+        try:
+            await start(shop)
+        except Exception:
+            await shop.sell()
+
+    with pytest.raises(ModelError, match=rf"test_retry.py, line \d+, gives retry {problem}"):
+        check(Trade((buy,)), always(lambda world: world["shop"].sold < 2, name="p"))
+
+
+def test_only_a_timer_that_is_not_due_is_called_early():
+    async def write(shop, what, delay):
+        await asyncio.sleep(delay)
+        await shop.note(what)
+
+    def causes(delay, **faults):
+        async def first(shop):
+            await write(shop, "first", 30)
+
+        async def second(shop):
+            await write(shop, "second", delay)
+
+        model = Nodes(lambda: {"job": worker(first, second, shop="shop"), "shop": service(Shop())})
+        promise = always(lambda world: world["shop"].log != ("second", "first"), name="p")
+        return " ".join(cause.text for cause in counterexample(model, promise, **faults).root_causes)
+
+    assert "the simultaneous timeout of job" in causes(30)
+    assert "early" not in causes(30)
+    assert "the early timeout of job" in causes(31, premature=1)
