@@ -17,6 +17,7 @@ import subprocess
 import sys
 import threading
 import time
+import traceback
 from pathlib import Path
 
 if sys.version_info < (3, 15):
@@ -227,6 +228,17 @@ def install(python: Path, extras: set[str], *, repair: bool) -> None:
         raise SetupError("the installation failed; the reason is above. Fix it, and run this command again.")
 
 
+def compile_bytecode(environment: Path) -> None:
+    """Compile the modules of the clone and of its dependencies.
+
+    Under ``PYTHONDONTWRITEBYTECODE``, each command would otherwise compile them again. A failure only costs that time.
+    """
+    folders = [environment, *(path.parent for path in sorted(ROOT.glob("*/__init__.py")))]
+    unused = r"site-packages[/\\].*[/\\]tests[/\\]"  # half of NumPy and SciPy
+    options = ["-qq", "-j", "0", "-x", unused]
+    succeeds(program(environment, "python"), "-m", "compileall", *options, *folders, quiet=True)
+
+
 def has_compiler() -> bool:
     """Return whether one of the compilers that setup.py tries is on the path."""
     return any(shutil.which(name) for name in [*os.environ.get("CC", "").split()[:1], "cc", "gcc", "clang"])
@@ -299,6 +311,7 @@ def set_up(extras: set[str]) -> Path:
         try:
             with showing_progress(environment):
                 install(python, wanted, repair=state.get("dirty", False))
+                compile_bytecode(environment)
         except SetupError:
             # What worked before still does: a failed download of an extra must not block other commands.
             write_state(environment, digest=state.get("digest"), extras=installed, dirty=True)
@@ -349,3 +362,6 @@ if __name__ == "__main__":
     except KeyboardInterrupt:
         report("\nThe installation was interrupted. Run the same command again to finish it.")
         sys.exit(130)
+    except Exception:  # Python would exit with 1, which means a violation
+        traceback.print_exc()
+        sys.exit(2)

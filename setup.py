@@ -1,5 +1,6 @@
 """Builds the package: maps the top-level folders to subpackages of ``everyway``, and compiles the C files."""
 
+# pip runs this file before it reads requires-python, so an older Python must be able to parse it.
 import os
 import platform
 import shlex
@@ -15,6 +16,10 @@ from setuptools.command.bdist_wheel import bdist_wheel
 from setuptools.command.build import build
 from setuptools.command.build_ext import build_ext
 from setuptools.errors import CompileError
+
+# Older versions of pip would report only that they find no NumPy.
+if sys.version_info < (3, 15):
+    sys.exit(f"error: everyway needs Python 3.15 or newer, and this is {platform.python_version()}.")
 
 FOLDERS = ("language", "models", "explorer", "invariants", "counterexamples", "proofs", "docs")
 # Every Python version lists this suffix in EXTENSION_SUFFIXES, which kernel.py searches.
@@ -57,7 +62,7 @@ def compiler_works(compiler: list[str]) -> bool:
                     capture_output=True,
                     timeout=PROBE_TIMEOUT_SECONDS,
                 )
-        except OSError, subprocess.SubprocessError:
+        except (OSError, subprocess.SubprocessError):
             return False
     return True
 

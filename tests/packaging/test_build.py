@@ -1,5 +1,6 @@
 """The choice of a compiler in setup.py, and the loading of the compiled kernel."""
 
+import ast
 import runpy
 import shutil
 import sys
@@ -99,3 +100,15 @@ def test_a_build_discards_the_files_of_the_last_one_but_never_the_source(
     command.build_lib = folder
     command.run()
     assert module.exists() == is_kept
+
+
+@pytest.mark.parametrize("name", ["setup.py", "launch.py"])
+def test_an_older_python_can_parse_what_runs_before_the_version_check(name):
+    ast.parse((ROOT / name).read_bytes(), feature_version=(3, 7))
+
+
+def test_an_older_python_is_told_which_version_is_needed(monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "version_info", (3, 13, 0))
+        with pytest.raises(SystemExit, match=r"everyway needs Python 3\.15 or newer"):
+            run_setup(patch)

@@ -82,6 +82,27 @@ def test_the_first_command_installs_and_the_second_only_runs(clone):
     assert clone.installations == [INSTALL.format(".")]
 
 
+def test_an_installation_compiles_the_modules_even_if_python_writes_no_bytecode(clone, monkeypatch):
+    monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
+    monkeypatch.delenv("PYTHONPYCACHEPREFIX", raising=False)
+    (clone.root / "explorer/__init__.py").touch()
+    (clone.root / "before-install").write_text(
+        "(cd .venv/lib/*/site-packages; touch library.py; echo '(' > broken.py)"
+    )
+    assert clone.run("list")[:2] == (7, "everyway list\n")
+    compiled = {path.name.partition(".")[0]: path for path in clone.root.rglob("*.pyc")}
+    assert compiled.keys() == {"__init__", "library"}
+    compiled["library"].unlink()
+    clone.run("list")
+    assert not compiled["library"].exists()
+
+
+def test_an_unexpected_error_does_not_have_the_exit_code_of_a_violation(clone):
+    code, _, stderr = clone.run("list", prelude="import hashlib; hashlib.sha256 = None")
+    assert code == 2
+    assert "TypeError" in stderr
+
+
 def test_without_a_compiler_the_launcher_says_so_and_shows_each_step_once(clone):
     (clone.root / "before-install").write_text(
         'for step in unpacking unpacking compiling; do echo $step >> "$EVERYWAY_LAUNCHER_PROGRESS"; done'
