@@ -32,8 +32,8 @@ from unittest import SkipTest
 import attrs
 
 from everyway.explorer.check import SystemOptions
+from everyway.inspection.type_hints import signature_of
 from everyway.language import EverywayError, Kind, Protocol, UsageError, did_you_mean
-from everyway.language.declaration import signature_of
 from everyway.recorded.conformance import (
     DEFAULT_MAX_STATES,
     NOT_COVERED,

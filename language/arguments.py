@@ -8,13 +8,14 @@ that the caller would get by changing the argument.
 from __future__ import annotations
 
 import copy
-import inspect
 import weakref
 from collections.abc import Collection, Iterator, Mapping, MappingView, Sequence
 from functools import cache
 from typing import Any
 
 import attrs
+
+from everyway.inspection.type_hints import signature_of
 
 from .copying import construct, constructor_fields, constructor_values
 
@@ -91,7 +92,7 @@ def _defaults(kind: Any) -> dict[str, Any]:
     """Return the names of a constructor's arguments in their order, each with its default or its ``Factory``."""
     declared = {field.alias: field.default for field in attrs.fields(kind) if field.init}
     defaults: dict[str, Any] = {}
-    for name, argument in list(inspect.signature(kind.__init__).parameters.items())[1:]:
+    for name, argument in list(signature_of(kind.__init__).parameters.items())[1:]:
         if argument.kind in (argument.VAR_POSITIONAL, argument.VAR_KEYWORD):  # passed on to attrs
             defaults |= {alias: default for alias, default in declared.items() if alias not in defaults}
         else:

@@ -92,7 +92,7 @@ def declared_values(kind: type[Node], field: str, nodes: Iterable[Node]) -> list
     """Return the values that a field's enum or ``Literal`` allows; none for any other type."""
     try:
         hint = type_hints(kind).get(field)
-    except NameError, TypeError:  # an annotation is only for type checkers
+    except TypeError:  # an annotation is no type
         hint = None
     values: list[Any] = []
     for option in dict.fromkeys([hint, *get_args(hint), *(type(getattr(node, field)) for node in nodes)]):

@@ -15,6 +15,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from everyway.inspection.type_hints import signature_of
 from everyway.invariants.quantified import Quantified
 from everyway.language.node import Node
 from everyway.language.shared import State
@@ -151,7 +152,7 @@ class _Analysis:
         function = inspect.unwrap(function)
         if not inspect.isfunction(function) or (function.__module__ or "").startswith(_OPAQUE_MODULES):
             return Comparison()
-        signature = inspect.signature(function)
+        signature = signature_of(function)
         if any(
             one.kind not in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY)
             for one in signature.parameters.values()

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import typer
 
 from everyway.language import UsageError
-from everyway.reports.exit_codes import ALL_CODES, USAGE_ERROR
+from everyway.reports.exit_codes import ALL_CODES, USAGE_ERROR, VIOLATED
 from everyway.support.shell import install_command
 
 if TYPE_CHECKING:
@@ -26,6 +26,14 @@ MPI_PREFIX = "mpi:"
 SIZE_VARIABLES = ("PMI_SIZE", "OMPI_COMM_WORLD_SIZE")
 """Environment variables in which MPICH, Slurm and Open MPI pass the number of ranks. PMIx has none."""
 RANK_VARIABLES = ("PMI_RANK", "OMPI_COMM_WORLD_RANK", "PMIX_RANK")
+_RELAUNCHED_VARIABLE = "EVERYWAY_RELAUNCHED"
+_VIOLATED_IN_RANK = 65
+"""The exit code for a violation in a rank that everyway has started, because ``mpiexec`` may itself fail with 1."""
+
+
+def exit_code_of_process(code: int) -> int:
+    """Return the code with which this process exits, given that of its command."""
+    return _VIOLATED_IN_RANK if code == VIOLATED and _RELAUNCHED_VARIABLE in os.environ else code
 
 
 def is_started_by_mpi() -> bool:
@@ -62,12 +70,18 @@ def relaunch_under_mpi(on: str) -> None:
 
     command = [program, "-n", count, *own_command(), *sys.argv[1:]]
     # In its own session mpiexec gets Ctrl-C only from here, and so only once. A second would kill all ranks.
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as started:
+    with subprocess.Popen(
+        command,
+        stdin=subprocess.DEVNULL,
+        start_new_session=True,
+        env=os.environ | {_RELAUNCHED_VARIABLE: "1"},
+    ) as started:
         _terminate_if_killed(started.pid)
         for number in (signal.SIGINT, signal.SIGTERM):
             if signal.getsignal(number) is not signal.SIG_IGN:
                 signal.signal(number, lambda *_: started.terminate())
-    raise typer.Exit(started.returncode if started.returncode in ALL_CODES else USAGE_ERROR)
+    codes = {code: code for code in ALL_CODES if code != VIOLATED} | {_VIOLATED_IN_RANK: VIOLATED}
+    raise typer.Exit(codes.get(started.returncode, USAGE_ERROR))
 
 
 def ranks_of_search() -> Ranks | None:

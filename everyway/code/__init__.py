@@ -17,6 +17,8 @@ steps. ``docs/applications/check-your-code.md`` is the manual.
 This part gets corrections, but no new machinery: work on real applications goes into ``everyway.live``.
 """
 
+from everyway.inspection import interpreter
+
 from .choices import pick
 from .databases.database import sqlite
 from .postgres import postgres
@@ -25,3 +27,5 @@ from .retrying import retry
 from .service import service
 
 __all__ = ["client", "no_mistakes", "pick", "postgres", "process", "retry", "service", "sqlite", "worker"]
+
+interpreter.require(interpreter.FOR_TRACING)

@@ -10,8 +10,8 @@ from typing import Any
 from attrs import frozen
 
 from everyway.inspection.ownership import Owner, owner_of_class
+from everyway.inspection.type_hints import signature_of
 from everyway.language import NodeId
-from everyway.language.declaration import signature_of
 from everyway.language.purity.model_code import ModelCode
 
 from .messages import Request

@@ -9,9 +9,15 @@ Each of these ideas has one owner:
 - The file and line of an error, for the ``place`` of an ``EverywayError``: ``places.py``.
 - Whether code is the user's: ``ownership.py``, which decides by the location of the file.
 - What a function refers to or imports, and what an object holds: ``references.py`` and ``attributes.py``.
+- What a suspended generator or coroutine holds: ``frames.py``.
+- What everyway assumes about CPython: ``interpreter.py``. Importing this package tests that.
 - Whether the user's files mention a name: ``mentions.py``.
-- Annotations without aliases: ``type_hints.py``.
+- Signatures, and annotations without aliases: ``type_hints.py``.
 - The subclasses of a class: ``classes.py``.
 - The members of a class that attrs would drop: ``name_clashes.py``.
 - Finding the source of a function, and recompiling it: ``source.py``. Its trees are simplified by ``unpacking.py``.
 """
+
+from . import interpreter
+
+interpreter.require(interpreter.FOR_ALL_CHECKS)

@@ -25,6 +25,7 @@ from typing import Any
 from everyway.support.errors import ModelError
 
 from .attributes import CachedFunction, attributes_of, per_class, slots_of
+from .frames import FrameContent, read_frame
 from .interception import original
 
 ATOMS = frozenset({int, str, bool, type(None), bytes})
@@ -178,12 +179,19 @@ def snapshot(value: Any, is_model_type: IsModelType) -> list[Any]:
             found.append(_Identity(part))
         else:
             seen[id(part)] = len(seen), part
-            parts = parts_of(part, is_model_type)
+            parts = _frame_content(part).objects if kind is GeneratorType else parts_of(part, is_model_type)
             state = _hidden_state(part) if _may_hide_state(kind) else None
             is_opaque = parts is None and state is None
             found.append(_Identity(part) if is_opaque else (kind, state, len(parts or ())))
             waiting += parts or ()
     return found
+
+
+def _frame_content(generator: Any) -> FrameContent:
+    """Return what a suspended generator holds. If that is unknown, it differs from each earlier result."""
+    if not generator.gi_suspended:
+        return FrameContent([], ())
+    return read_frame(generator, generator.gi_code) or FrameContent([object()], ())
 
 
 @per_class
@@ -200,7 +208,7 @@ def _hidden_state(value: Any) -> Any:
     if issubclass(kind, (bytearray, array)):
         return bytes(value)
     if kind is GeneratorType:
-        return id(value), value.gi_frame and value.gi_frame.f_lasti
+        return id(value), value.gi_frame and value.gi_frame.f_lasti, _frame_content(value).other_slots
     if issubclass(kind, Iterator):
         return id(value), operator.length_hint(value, -1), repr(value)
     if (kind.__module__, kind.__name__) == ("numpy", "ndarray"):

@@ -8,6 +8,8 @@ from typing import Any
 
 import attrs
 
+from .type_hints import signature_of
+
 
 def default_factories(kind: type) -> dict[str, Any]:
     """Return the default factories of a class and its bases, by the name of the argument that replaces each."""
@@ -26,7 +28,7 @@ def omitted_factories(kind: type, arguments: tuple[Any, ...], named: dict[str, A
     if not factories or not _has_generated_init(kind):
         return {}
     try:
-        given = inspect.signature(kind.__init__).bind(None, *arguments, **named).arguments  # type: ignore[misc]
+        given = signature_of(kind.__init__).bind(None, *arguments, **named).arguments  # type: ignore[misc]
     except TypeError:  # the call itself reports the wrong arguments
         return {}
     return {name: factory for name, factory in factories.items() if name not in given}

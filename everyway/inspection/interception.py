@@ -9,7 +9,7 @@ import pkgutil
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from functools import update_wrapper
+from functools import partial, update_wrapper
 from types import FunctionType, MethodType, ModuleType
 from typing import Any
 
@@ -43,9 +43,8 @@ class Intercepted:
     def __repr__(self) -> str:
         return repr(self.__wrapped__)
 
-    def __get__(self, instance: object, owner: type | None = None) -> Callable[..., Any]:
-        is_method = instance is not None and isinstance(self.__wrapped__, FunctionType)
-        return MethodType(self, instance) if is_method else self
+    def __get__(self, instance: object, owner: type | None = None) -> Any:
+        return _bound(self, instance)
 
     def __eq__(self, other: object) -> bool:
         return self.__wrapped__ is original(other)
@@ -55,6 +54,23 @@ class Intercepted:
 
     def __reduce__(self) -> tuple[Callable[[str], object], tuple[str]]:
         return pkgutil.resolve_name, (f"{self.__wrapped__.__module__}:{self.__wrapped__.__qualname__}",)
+
+
+class Replacement(partial[Any]):
+    """The result of ``replacement_of``. As a ``partial``, it adds no frame between the caller and the wrapper."""
+
+    def __get__(self, instance: object, owner: type | None = None) -> Any:
+        return _bound(self, instance)
+
+
+def replacement_of(function: Callable[..., Any], wrapper: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a wrapper that, in a class, becomes a method only if the function does. A built-in one does not."""
+    return update_wrapper(Replacement(wrapper), function)
+
+
+def _bound(wrapper: Any, instance: object) -> Any:
+    is_method = instance is not None and isinstance(wrapper.__wrapped__, FunctionType)
+    return MethodType(wrapper, instance) if is_method else wrapper
 
 
 def original(value: Any) -> Any:

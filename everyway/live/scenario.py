@@ -11,6 +11,7 @@ from typing import Any, TypedDict
 
 from attrs import frozen
 
+from everyway.inspection.type_hints import signature_of
 from everyway.language import Budget, Faults, UsageError, at_most
 from everyway.support.errors import did_you_mean
 from everyway.support.naming import counted, enumerated
@@ -194,7 +195,7 @@ def _default_for_interpreters() -> bool | None:
 
 def _accepts(function: Any, count: int) -> bool:
     try:
-        inspect.signature(function, follow_wrapped=False).bind(*[None] * count)
+        signature_of(function, follow_wrapped=False).bind(*[None] * count)
     except TypeError:
         return False
     except ValueError:  # a built-in without a signature

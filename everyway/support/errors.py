@@ -119,6 +119,14 @@ def describe_exception(error: BaseException) -> str:
     return f"{type(error).__name__}: {validator_message(error) or error}"
 
 
+def describe_internal_error(exception: str) -> str:
+    """Return the message for an unexpected exception, given its class and message."""
+    return (
+        f"internal error, which is a bug in everyway: {exception}\n"
+        f"Run again with --debug for the traceback, and please report it."
+    )
+
+
 def describe_failure(error: BaseException) -> str:
     """Return how a call of the user's code has ended, as the words that follow the function's name."""
     if is_debugger_quit(error):

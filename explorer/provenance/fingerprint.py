@@ -221,4 +221,6 @@ class Constants(Fingerprints):
 
 def _bytecode(code: CodeType) -> tuple[Any, ...]:
     constants = [_bytecode(one) if isinstance(one, CodeType) else one for one in code.co_consts]
-    return code.co_code, code.co_names, constants
+    # The instructions do not show where a ``try`` block ends.
+    handlers = [code.co_exceptiontable] if code.co_exceptiontable else []
+    return code.co_code, code.co_names, constants, *handlers

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable
 from typing import Any
 
 from attrs import frozen
 
+from everyway.inspection.type_hints import signature_of
 from everyway.support.errors import ModelError
 
 from .syntax import (
@@ -101,7 +101,7 @@ def bound(sorts: tuple[type[Sort], ...], body: Callable[..., Formula]) -> tuple[
 
     Raises ``ModelError`` if it does not take one parameter for each sort, or does not return a formula.
     """
-    names = list(inspect.signature(body).parameters)
+    names = list(signature_of(body).parameters)
     if len(names) != len(sorts):
         listed = ", ".join(kind.word() for kind in sorts)
         raise ModelError(

@@ -23,10 +23,11 @@ a subclass that overrides methods and sets ``variant`` to its name.
 from __future__ import annotations
 
 import inspect
+from annotationlib import ForwardRef
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, ClassVar
 
-from everyway.inspection.type_hints import type_hints
+from everyway.inspection.type_hints import signature_of, type_hints
 from everyway.support.errors import ModelError
 from everyway.support.naming import spaced
 
@@ -198,13 +199,14 @@ def _members(cls: type[Theory]) -> list[tuple[str, Any]]:
 
 def _parameters(cls: type[Theory], method: Callable[..., Any]) -> tuple[Sort, ...]:
     where = f"{cls.__name__}.{method.__name__}"
-    try:
-        hints = type_hints(method)
-    except NameError as error:
-        raise ModelError(f"{where}: {error}. Declare sorts at module level.") from error
+    hints = type_hints(method)
     variables = []
-    for name in list(inspect.signature(method).parameters)[1:]:
+    for name in list(signature_of(method).parameters)[1:]:
         kind = hints.get(name)
+        if isinstance(kind, ForwardRef):
+            raise ModelError(
+                f"{where}: name '{kind.__forward_arg__}' is not defined. Declare sorts at module level."
+            )
         if not (isinstance(kind, type) and issubclass(kind, Sort)):
             raise ModelError(f"{where}: parameter {name} needs a sort, as in {name}: Acceptor.")
         variables.append(kind(name))

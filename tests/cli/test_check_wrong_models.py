@@ -122,7 +122,7 @@ def test_model_errors_are_reported_as_json(everyway, tmp_path, name):
 def test_debug_shows_the_traceback(start, tmp_path, name):
     process = start("check", written(tmp_path, WRONG[name]), "--debug")
     stdout, stderr = process.communicate(timeout=50)
-    assert process.returncode != 0
+    assert process.returncode == 2
     assert stdout == ""
     assert "Traceback" in stderr
     assert "ping_pong.py" in stderr
@@ -185,3 +185,15 @@ def test_a_model_that_prints_does_not_spoil_the_json(everyway, tmp_path):
     assert result.exit_code == 0
     assert result.stdout.startswith("{")
     assert "hit" in result.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [[], ["--debug"]])
+@pytest.mark.parametrize("error", ["EOFError", "BaseException", "GeneratorExit"])
+def test_no_exception_of_a_model_has_the_exit_code_of_a_violation(start, tmp_path, error, options):
+    process = start("check", written(tmp_path, {"body": f"raise {error}"}), "--crashes", 0, *options)
+    _, stderr = process.communicate(timeout=50)
+    assert process.returncode == 2
+    assert error in stderr
+    assert "ping_pong.py" in stderr
+    assert ("Traceback" in stderr) is bool(options)

@@ -12,7 +12,7 @@ from everyway import Outcome, always, check, possible
 from everyway.code import client, pick, service
 from everyway.code.runtime.execution import ProcessRun
 from everyway.code.service import Service
-from everyway.code.state import frames
+from everyway.inspection import frames
 
 ITEMS = ["(1, 1)", "[1, 1]", "(1, 1, 2)", "'aa'", "b'aa'", "[None] * 2", "[0 for _ in 'ab']", "range(2)"]
 ITERABLES = [

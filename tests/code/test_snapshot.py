@@ -13,8 +13,8 @@ from decimal import Decimal
 import pytest
 from attrs import define
 
-from everyway.code.state import frames
 from everyway.code.state.snapshot import ValueSnapshot
+from everyway.inspection import frames
 
 
 class Word(str):

@@ -1,6 +1,7 @@
 """A lazy import has the same effect on a check as an ordinary one."""
 
 import importlib
+import subprocess
 import sys
 from pathlib import Path
 
@@ -85,3 +86,23 @@ def test_a_model_does_not_get_the_module_of_another_folder():
     load_module("old/gauge.py")
     with pytest.raises(UsageError, match="already uses the name 'gauge_config'"):
         load_module("new/gauge.py")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    [
+        ["-m", "everyway", "check", "gauge.py", "--crashes", "0"],
+        ["-c", "from everyway import check; raise SystemExit(not check('gauge.py', crashes=0))"],
+    ],
+)
+@pytest.mark.parametrize(("limit", "exit_code"), [(3, 0), (4, 1)])
+def test_a_model_is_checked_if_all_imports_are_lazy(command, limit, exit_code):
+    save("gauge_config.py", f"LIMIT = {limit}")
+    # The model's own imports stay lazy, so a module that it never uses may be missing.
+    statement = "from gauge_config import LIMIT\nimport gauge_missing"
+    save("gauge.py", MODEL.format(statement=statement, limit="LIMIT"))
+    done = subprocess.run(
+        [sys.executable, "-X", "lazy_imports=all", *command], capture_output=True, text=True
+    )
+    assert (done.returncode, done.stderr) == (exit_code, "")

@@ -27,6 +27,7 @@ from everyway.language import node
         (attrs.__file__, "", Owner.RUNTIME),
         ("/project/vendor/_pytest/assertion/rewrite.py", "_pytest.assertion.rewrite", Owner.RUNTIME),
         (json.__file__, "", Owner.RUNTIME),
+        (os.path.realpath(json.__file__), "json", Owner.RUNTIME),
         (getattr(math, "__file__", ""), "math", Owner.RUNTIME),
         ("<frozen os>", "", Owner.RUNTIME),
         (node.__file__, "", Owner.RUNTIME),

@@ -503,6 +503,35 @@ def test_a_random_choice_is_named_and_a_random_id_is_not(live):
     assert_notices(explore(lambda: f"{random.getrandbits(64)} {uuid.uuid4()}"), "holds")
 
 
+def test_a_replaced_function_binds_in_a_class_like_the_original(live):
+    def count():
+        class Tools:
+            jitter, digest, stat, token = random.random, hash, os.stat, secrets.token_hex
+
+        tools = Tools()
+        assert 0 <= tools.jitter() < 1
+        assert tools.digest(1) == 1
+        assert tools.stat(os.devnull)
+        with pytest.raises(TypeError):
+            tools.token(16)  # a plain function becomes a method
+        connect_redis().incr("n")
+
+    def check():
+        assert connect_redis().get("n") == b"2"
+
+    assert live.explore(both(count), check, on=1).outcome.value == "holds"
+
+
+def test_annotations_of_actors_and_checks_are_not_evaluated(live):
+    def count() -> Unknown:  # noqa: F821
+        connect_redis().incr("n")
+
+    def check(run: Unknown):  # noqa: F821
+        assert connect_redis().get("n") == b"2"
+
+    live.verify(both(count), check, on=1)
+
+
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("make_id", "is_named"),

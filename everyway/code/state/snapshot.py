@@ -40,12 +40,11 @@ from everyway.inspection.attributes import (
     native_base,
     per_class,
 )
+from everyway.inspection.frames import read_frame
 from everyway.inspection.references import (
     read_cell,
 )
 from everyway.inspection.source import position_of
-
-from .frames import read_frame
 
 _BY_IDENTITY = (
     types.ModuleType,

@@ -9,7 +9,6 @@ truncated, and what logging and imports look at.
 from __future__ import annotations
 
 import fcntl
-import functools
 import itertools
 import json
 import os
@@ -24,6 +23,7 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple, get_args
 from urllib.parse import unquote, urlsplit
 
+from everyway.inspection.interception import replacement_of
 from everyway.inspection.ownership import Owner, owner_of
 
 from ..errors import UnsupportedError
@@ -159,7 +159,6 @@ class FileObserver:
         sys.addaudithook(self._audit)
 
     def _wrap(self, function: Callable[..., Any]) -> Callable[..., Any]:
-        @functools.wraps(function)
         def wrapper(path: Any, *arguments: Any, **options: Any) -> Any:
             if (
                 not _is_called_by_shutil()
@@ -167,7 +166,7 @@ class FileObserver:
                 self._observe(_absolute(path), self._stat_aspect)
             return function(path, *arguments, **options)
 
-        return wrapper
+        return replacement_of(function, wrapper)
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         if event == "open":

@@ -25,6 +25,7 @@ from collections.abc import Callable, Collection, Iterable
 from types import BuiltinMethodType, CodeType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
 
+from everyway.inspection.interception import replacement_of
 from everyway.inspection.references import instructions_of
 
 from ..differences import Difference, Differences, describe_choice
@@ -135,8 +136,7 @@ class NondeterminismWatch:
                     )
             return result
 
-        # Like the bound method that it replaces, this does not become a method when a class stores it.
-        return functools.update_wrapper(functools.partial(draw), function)
+        return replacement_of(function, draw)
 
     def _wrap_id_maker(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
         def make_id(*arguments: Any, **options: Any) -> Any:
@@ -148,7 +148,7 @@ class NondeterminismWatch:
                     self._differences.note(Difference.RANDOM_CHOICE, describe_choice(self.actor, place))
             return result
 
-        return functools.update_wrapper(functools.partial(make_id), function)
+        return replacement_of(function, make_id)
 
     def _watch_numpy(self) -> None:
         if (module := sys.modules.get("numpy.random")) is None:
@@ -184,7 +184,7 @@ class NondeterminismWatch:
                 self._differences.note(Difference.HASH, text)
             return result
 
-        builtins.hash = functools.update_wrapper(functools.partial(reporting_hash), real_hash)
+        builtins.hash = replacement_of(real_hash, reporting_hash)
 
     def note_request(self) -> None:
         """Report a request that is sent from a loop over a set of strings, or over a list that was made from one."""

@@ -31,6 +31,7 @@ from types import (
 from typing import Any, NamedTuple
 
 from everyway.inspection.attributes import UNSET, CachedFunction, attributes_of, cache_entries, is_immutable
+from everyway.inspection.interception import Replacement
 from everyway.inspection.ownership import Owner, namespace_of, owner_of, owner_of_class, owner_of_file
 from everyway.inspection.references import (
     cells_of,
@@ -51,7 +52,7 @@ MAX_OBJECTS_IN_A_LIBRARY_VALUE = 300
 _READS_CALLS = ("assert_", "call", "await", "mock_calls", "method_calls")
 _IMPLICIT_METHODS = ("__call__", "__len__", "__iter__", "__getitem__", "__contains__", "__bool__")
 _NO_USE = ("LOAD_CONST", "LOAD_CLOSURE")
-_STORES = ("STORE_ATTR", "STORE_SUBSCR", "STORE_GLOBAL", "DELETE_SUBSCR")
+_STORES = ("STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE", "STORE_GLOBAL", "DELETE_SUBSCR")
 _MUTATORS = frozenset(
     {"add", "append", "appendleft", "extend", "insert", "setdefault", "update", "pop", "popleft"}
 )
@@ -226,7 +227,7 @@ class _Walk:
             if not issubclass(type(value.__self__), ModuleType):
                 self.names.add((value.__name__, _strictness(is_strict)))
                 self._follow("self", [value.__self__], is_strict=is_strict)
-        elif kind is functools.partial:
+        elif kind in (functools.partial, Replacement):
             self._follow(name, [value.func, *value.args, *value.keywords.values()], is_strict=is_strict)
         elif kind is functools.cached_property:
             self._follow(name, [value.func], is_strict=is_strict)

@@ -13,6 +13,7 @@ from urllib.parse import parse_qsl, unquote
 
 from attrs import frozen
 
+from everyway.inspection.type_hints import signature_of
 from everyway.language import UsageError
 
 Fake = Callable[..., Any]
@@ -57,7 +58,7 @@ def interface_of(fake: Fake) -> Callable[[Fake, Request], Response]:
     """Return how to call a fake, by its number of parameters. Raises ``UsageError`` if it fits none."""
     for count, interface in ((1, _call_function), (2, _call_wsgi), (3, _call_asgi)):
         try:
-            inspect.signature(fake).bind(*[None] * count)
+            signature_of(fake).bind(*[None] * count)
         except TypeError, ValueError:
             continue
         return interface

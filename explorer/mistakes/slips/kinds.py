@@ -74,7 +74,7 @@ def annotation_of(owner: type, name: str) -> Any:
 def _annotations(owner: type) -> Mapping[str, Any]:
     try:
         return type_hints(owner)
-    except Exception:  # an annotation in a string is evaluated, and may name a local class
+    except Exception:  # an annotation in a string may be any text
         return {}
 
 

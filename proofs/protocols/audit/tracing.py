@@ -11,9 +11,12 @@ from typing import Any
 
 from attrs import Factory, define
 
+from everyway.inspection import interpreter
 from everyway.proofs.protocols.trusted.paths import Line, Point
 
 from .dead_code import DeadCode
+
+interpreter.require(interpreter.FOR_TRACING)
 
 
 @lru_cache(1024)

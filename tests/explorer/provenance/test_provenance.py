@@ -10,7 +10,7 @@ import pytest
 
 from everyway import Limits, UsageError, check, climb
 from everyway.automatic.frontier.results.progress import stop_after
-from everyway.explorer.provenance.fingerprint import Fingerprints
+from everyway.explorer.provenance.fingerprint import Fingerprints, _bytecode
 
 pytestmark = pytest.mark.usefixtures("without_growth_hint")
 
@@ -232,6 +232,17 @@ def test_a_model_without_a_file_counts_by_its_code(tmp_path, monkeypatch, run):
     run(typed(99), tmp_path / "kept", resumes=True)
     with pytest.raises(UsageError, match=r"the model has changed .*the code of Counting\.promises"):
         run(typed(98), tmp_path / "kept", resumes=True)
+
+
+def test_code_without_a_file_counts_by_the_extent_of_its_try_blocks():
+    def typed(body):
+        namespace = {"__name__": "notebook"}
+        exec(compile(f"def run(first, second):\n{body}", "<cell>", "exec"), namespace)
+        return _bytecode(namespace["run"].__code__)
+
+    wide = " try:\n  first()\n  second()\n except KeyError: pass"
+    narrow = " try:\n  first()\n except KeyError: pass\n else:\n  second()"
+    assert typed(wide) == typed(wide) != typed(narrow)
 
 
 def test_fingerprints_distinguish_values_but_not_set_order():

@@ -17,6 +17,7 @@ from typing import Any
 import attrs
 
 from everyway.inspection.attributes import attributes_of, per_class
+from everyway.inspection.type_hints import signature_of
 from everyway.language import Message, Model, Node, Observer, Protocol
 from everyway.proofs.protocols.trusted.paths import refusal_at
 
@@ -177,7 +178,7 @@ def fields_of(cls: Any) -> tuple[str, ...]:
             if not is_record(owner) or len(fields(owner)) < len(fields(cls)):
                 raise refusal_at(cls, f"{cls.__name__}, whose equality does not compare all its fields")
     names = tuple(field.name for field in fields(cls))
-    if not attrs.has(cls) and inspect.signature(cls).parameters.keys() - names:
+    if not attrs.has(cls) and signature_of(cls).parameters.keys() - names:
         raise refusal_at(cls, f"{cls.__name__}, which has an InitVar")
     return names
 

@@ -16,6 +16,7 @@ from typing import Any, NoReturn, get_args
 
 from everyway.inspection.factories import default_factories
 from everyway.inspection.references import defaults_of
+from everyway.inspection.type_hints import signature_of
 from everyway.invariants import Broken, Property
 from everyway.invariants.consistency import EverSeen
 from everyway.language import Map, Model, Step, World
@@ -62,7 +63,7 @@ _TOTAL_METHODS = {
     "endswith": bool,
 }
 """The methods of strings that never raise if they are given the right number of strings, with their result types."""
-_signature = cache(inspect.signature)
+_signature = cache(signature_of)
 
 
 class Objects:
