@@ -3,8 +3,8 @@
 The language guarantees little of this, and a release may change it. An analysis would then overlook a write or a call
 without failing, and a wrong model could pass. So everyway refuses to run if a self-test fails.
 
-``tests/inspection/test_interpreter.py`` lists each module that relies on an assumption. ``frames.py`` has its own
-self-test, because its callers can do without it.
+``tests/inspection/test_interpreter_assumptions.py`` lists each module that relies on an assumption. ``frames.py`` has
+its own self-test, because its callers can do without it.
 """
 
 import dis
