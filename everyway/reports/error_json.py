@@ -13,7 +13,7 @@ SCHEMA = "everyway-error/1"
 _END_OF_SENTENCE = re.compile(r"(?<=[.?])\s(?=[A-Z`'@])|;\s")
 
 
-def error_as_json(error: BaseException, message: str) -> dict[str, Any]:
+def error_as_json(error: Exception, message: str) -> dict[str, Any]:
     """Return an error as JSON-serialisable values.
 
     Args:
