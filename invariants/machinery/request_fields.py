@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from everyway.language.node import Node
 from everyway.language.reads import Read
 from everyway.language.recording import Recorder
 from everyway.language.workers import declares_several_workers, own_fields
@@ -26,8 +27,13 @@ def call_predicate(predicate: Callable[..., Any], arguments: Sequence[Any]) -> A
         is_compared_whole = Read(read.world, "node", read.position, "other_workers") in recorder.reads
         is_own = read.field in own_fields(node) and not is_compared_whole
         if is_own and (declares_several_workers(node) or node.other_workers):
-            raise ModelError(_describe(type(node).__name__, read.field))
+            raise ModelError(_describe(type(node).__name__, read.field) + _advice_on_bound(node, read.field))
     return answer
+
+
+def _advice_on_bound(node: Node, field: str) -> str:
+    is_counter = type(getattr(node, field)) in (int, float)
+    return f" To limit it in every request, use --bound {node.id}.{field}=N." if is_counter else ""
 
 
 def _describe(kind: str, field: str) -> str:

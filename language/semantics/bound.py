@@ -4,7 +4,8 @@ A bound prunes the search as a model's own ``within_boundary`` does (``language/
 the check. It names parts, and limits the *size* of each:
 
 - ``client.attempt``: a field of a node, or of all nodes of a class or role. Its size is the largest number or length
-  in its value, so the same measure serves a counter, a ballot and a vector clock.
+  in its value, so the same measure serves a counter, a ballot and a vector clock. If each request to a process has its
+  own copy of the field, the largest counts.
 - ``len(broker.log)``: only the length of a part, whose entries may be large numbers.
 - ``store.row.version``, ``store.row[1]``: a field or a position inside a part, whose other numbers may be larger.
 - ``Token.laps``: a field of the messages of a class that are in flight.
@@ -29,6 +30,7 @@ from attrs import frozen
 from everyway.language.handler import message_types
 from everyway.language.node import Node
 from everyway.language.variables import VariableLayout
+from everyway.language.workers import values_in_workers
 from everyway.support.errors import UsageError, did_you_mean
 from everyway.support.naming import enumerated
 
@@ -140,6 +142,7 @@ class StateParts:
             f"{node.id if counts[type(node)] == 1 else type(node).__name__}.{name}"
             for node in self.nodes
             for name in node._part_names()
+            if name != "other_workers"  # the bound on a field applies to each worker
         )
         return [*fields, *self.layout.places, *self.observers, *self.message_names()]
 
@@ -276,7 +279,7 @@ def _field_names(kind: type) -> list[str]:
 
 
 def _read_node(name: str, field: str, world: Any) -> list[Any]:
-    return [world[name]._part(field)]
+    return values_in_workers(world[name], field)
 
 
 def _read_messages(kind: type, field: str, world: Any) -> list[Any]:
