@@ -9,12 +9,14 @@ from typing import TYPE_CHECKING
 from attrs import evolve
 
 from everyway.explorer import Check, Finding
+from everyway.explorer.conclusion.dead_parts import DEAD_PART
 from everyway.explorer.mistakes.vacuity import DEAD_ACTION, IDLE_HANDLER, IDLE_TIMEOUTS
 from everyway.language.finding_kinds import kind_of
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import role_of
 from everyway.language.transition_system import initial_nodes, short_lookahead
 from everyway.support.errors import ModelError
+from everyway.support.naming import enumerated
 
 from .caveats import describe_group
 
@@ -26,15 +28,28 @@ MAX_RUNS = 12
 
 
 def describe_notices(
-    check: Check, notices: Sequence[Finding], shown: Collection[tuple[str, int]] = ()
+    check: Check,
+    notices: Sequence[Finding],
+    shown: Collection[tuple[str, int]] = (),
+    reasons: Collection[str] = (),
 ) -> list[str]:
-    """Return the notices as lines. ``shown`` has the file and line of the conditions that are printed already."""
+    """Return the notices as lines, without what a report prints elsewhere.
+
+    ``shown`` has the file and line of its conditions, and ``reasons`` says why its promises are undecided.
+    """
+    dead = {(one.role, one.subject) for one in notices if one.code == DEAD_PART}
+    notices = [one for one in notices if one.text not in reasons]
     subjects = [_handlers_in(check, notice) for notice in notices]
     calls = _furthest_calls(check) if any(subjects) else {}
     groups: dict[Hashable, list[Finding]] = {}
     for position, (notice, handlers) in enumerate(zip(notices, subjects, strict=True)):
         refusals = [calls[handler] for handler in handlers if handler in calls]
-        if new := [text for call in refusals for text in _quote_guard(check, call, shown)]:
+        new = [text for call in refusals for text in _quote_guard(check, call, shown)]
+        if handlers and (notice.role, notice.subject) in dead:  # that finding has all but the guard
+            if new:
+                names = enumerated(list(dict.fromkeys(name for _, name in handlers)))
+                groups[position] = [evolve(notice, text=f"in {names}, {'; '.join(new)}")]
+        elif new:
             groups[position] = [evolve(notice, text=f"{notice.text}; for example, {'; '.join(new)}")]
         elif shown and notice.subject and kind_of(notice.code).plural:
             # One slip in a guard leaves all later messages and handlers unused, so these share a line.

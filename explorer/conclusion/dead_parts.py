@@ -1,14 +1,14 @@
 """Withholds a pass if a handler, an action, a function or a premise is dead, as behind a guard that is never true.
 
 A part that one check does not use is often recovery code. So it counts as dead only if it also stays unused under one
-fault of each kind, with other parameters, and in the other models of its file. These searches are short. They only
-have to find one use of each part, and a part that they miss can be listed in ``may_be_unused``.
+fault of each kind, with other parameters or switches, and in the other models of its file. These searches are short.
+They only have to find one use of each part, and a part that they miss can be listed in ``may_be_unused``.
 """
 
 import ast
 import sys
-from collections.abc import Hashable, Iterable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Generator, Hashable, Iterable, Iterator, Sequence
+from contextlib import closing, suppress
 from itertools import islice
 from typing import Any
 
@@ -24,6 +24,8 @@ from everyway.explorer.mistakes.vacuity import (
     UNSENT_MESSAGE,
     notices,
 )
+from everyway.explorer.resolvers.unused_names import declared_unused
+from everyway.inspection.references import names_in
 from everyway.inspection.source import definition_of
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Model, Shared, System
@@ -31,9 +33,10 @@ from everyway.language.arguments import with_parameters
 from everyway.language.finding import Basis, Finding
 from everyway.language.handler import Occasion, handlers_for, handlers_of, message_types
 from everyway.language.node import role_of
+from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import action_names
 from everyway.language.transition_system import TransitionSystem, model_of
-from everyway.support.naming import hyphenated, spaced
+from everyway.support.naming import enumerated, hyphenated, spaced
 
 from .further_search import search_briefly
 
@@ -61,30 +64,37 @@ def with_dead_parts(check: Check, promises: Sequence[Property], findings: Sequen
         notice: parts for notice in notices(findings) if (parts := _parts_in(notice, check, promises))
     }
     suspects = {notice: parts for notice, parts in suspects.items() if not any(map(_is_of_library, parts))}
-    searches = _searches(evolve(check, properties=promises))
-    while suspects and (search := next(searches, None)):
-        further, max_work = search
-        defined = _defined_parts(further)
-        defined |= {part for notice in suspects if (part := _function_part(notice, further.system))}
-        if any(parts & defined for parts in suspects.values()):
-            with suppress(EverywayError):  # the model need not be written for these faults
-                used = _used_parts(further.system, search_briefly(further, max_work).search.statistics)
-                used |= _returned_functions(further.system, suspects)
-                suspects = {notice: parts for notice, parts in suspects.items() if not parts & used}
-    kept = [one for one in findings if one not in suspects or one.code not in (UNMET_PREMISE, UNSENT_MESSAGE)]
+    with closing(_searches(evolve(check, properties=promises))) as searches:
+        while suspects and (search := next(searches, None)):
+            further, max_work = search
+            defined = _defined_parts(further)
+            defined |= {part for notice in suspects if (part := _function_part(notice, further.system))}
+            if any(parts & defined for parts in suspects.values()):
+                with suppress(EverywayError):  # the model need not be written for these faults
+                    used = _used_parts(further.system, search_briefly(further, max_work).search.statistics)
+                    used |= _returned_functions(further.system, suspects)
+                    suspects = {notice: parts for notice, parts in suspects.items() if not parts & used}
+    kept = [
+        one
+        for one in findings
+        if one not in suspects or one.code in (IDLE_HANDLER, IDLE_TIMEOUTS, DEAD_ACTION)
+    ]
     return [*kept, *(_withholding(notice, check.system) for notice in suspects)]
 
 
 def _withholding(notice: Finding, system: TransitionSystem) -> Finding:
+    dead = evolve(notice, code=DEAD_PART, rests_on=Basis.SAMPLE, summary="", promises=None)
     if notice.code in DEAD_FUNCTIONS:
-        return Finding(DEAD_PART, notice.text, rests_on=Basis.SAMPLE)
-    faults = ", even with one fault of each kind" if isinstance(system, System) else ""
-    entry = "timeouts" if notice.code == IDLE_TIMEOUTS else notice.subject
+        return dead
+    fact, entries = notice.text, [notice.subject]
+    if notice.code == IDLE_TIMEOUTS:
+        entries = list(dict.fromkeys(name for _, name in _timeouts(system)))
+        fact = f"{'timeouts' if entries[1:] else 'timeout'} {enumerated(entries)} never fired"
     if notice.code == UNSENT_MESSAGE:
-        entry = next(iter(_messages_named(entry, system))).__name__
-    text = f"{notice.text}{faults}; if that is intended, add {entry!r} to may_be_unused"
-    promises = [notice.subject] if notice.code == UNMET_PREMISE else None
-    return Finding(DEAD_PART, text, rests_on=Basis.SAMPLE, promises=promises)
+        entries = [_messages_named(notice.subject, system)[0].__name__]
+    faults = ", even with one fault of each kind" if isinstance(system, System) else ""
+    text = f"{fact}{faults}; if that is intended, add {enumerated([*map(repr, entries)])} to may_be_unused"
+    return evolve(dead, text=text, promises=[notice.subject] if notice.code == UNMET_PREMISE else None)
 
 
 # Parts.
@@ -104,11 +114,19 @@ def _parts_in(notice: Finding, check: Check, promises: Sequence[Property]) -> se
         handlers = {getattr(kind, notice.subject) for kind in kinds if hasattr(kind, notice.subject)}
         return {handler for handler in handlers if not _is_empty(handler)}
     if notice.code == IDLE_TIMEOUTS:
-        timeouts = (
-            (kind, one) for kind in system.node_classes for one in handlers_for(kind, Occasion.TIMEOUT)
-        )
-        return {getattr(kind, one.name) for kind, one in timeouts if not _is_empty(getattr(kind, one.name))}
+        return {getattr(kind, name) for kind, name in _timeouts(system)}
     return {part} if (part := _function_part(notice, system)) else set()
+
+
+def _timeouts(system: Any) -> list[tuple[type, str]]:
+    """Return the class and the name of each timeout handler that is expected to do something."""
+    listed = declared_unused(system)
+    return [
+        (kind, one.name)
+        for kind in system.node_classes
+        for one in handlers_for(kind, Occasion.TIMEOUT)
+        if one.name not in listed and not _is_empty(getattr(kind, one.name))
+    ]
 
 
 def _function_part(notice: Finding, system: TransitionSystem) -> Part | None:
@@ -171,15 +189,41 @@ def _used_parts(system: TransitionSystem, statistics: Statistics) -> set[Part]:
 # Searches.
 
 
-def _searches(check: Check) -> Iterator[tuple[Check, float]]:
+def _searches(check: Check) -> Generator[tuple[Check, float]]:
     """Yield the checks that may use a part, each with its limit on work. The cheapest and likeliest come first."""
     yield from _first_searches(islice(_with_faults(check), 1))
     relatives: list[Check] = []
     for relative in islice(_relatives(check), MAX_RELATIVES):
         relatives += islice(_with_faults(relative), 1)
         yield from _first_searches(relatives[-1:])
+    yield from _with_flipped_switches(check)
     yield from ((one, LAST_WORK) for one in _with_faults(check))
     yield from ((one, FIRST_WORK) for one in relatives)
+
+
+def _with_flipped_switches(check: Check) -> Iterator[tuple[Check, float]]:
+    """Yield the first searches with each Boolean global that the model reads negated, as ``HAS_BUG = False``.
+
+    The global has its other value until the next item is requested or the generator is closed.
+    """
+    model = model_of(check.system)
+    code = check.system.code if isinstance(check.system, System) else ModelCode([type(model)])
+    if code.cached_functions() or not isinstance(model, Model):
+        return  # a cache would keep results from the other value
+    switches = {
+        (function.__module__, name): function.__globals__
+        for function in code.functions
+        for name in sorted(names_in(function.__code__))
+        if isinstance(function.__globals__.get(name), bool)
+    }
+    for (_, name), namespace in islice(switches.items(), MAX_RELATIVES):
+        value = namespace[name]
+        try:
+            namespace[name] = not value
+            with suppress(EverywayError):
+                yield from _first_searches(islice(_with_faults(Check.of(model)), 1))
+        finally:
+            namespace[name] = value
 
 
 def _first_searches(checks: Iterable[Check]) -> Iterator[tuple[Check, float]]:

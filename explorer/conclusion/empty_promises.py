@@ -1,13 +1,12 @@
 """Finds the promises that hold vacuously because a size of the model is 0.
 
-A promise is empty if nothing that it reads ever changes. A size is named only if raising it to 1 changes that. Most
-promises are cleared by a few random steps; the others need a small search, which may run out of work.
+A promise is empty if nothing that it reads ever changes, and raising a size to 1 changes that. Most promises are
+cleared by a few random steps. The others need a search at both sizes, and one that fails or is cut short clears none.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from contextlib import suppress
 from typing import Any
 
 from attrs import evolve
@@ -24,12 +23,12 @@ from everyway.language.recording import Recorder
 from everyway.language.transition_system import TransitionSystem, has_parts, model_of
 from everyway.support.naming import enumerated
 
-from .further_search import search_briefly
+from .further_search import MIN_WORK, search_briefly
 from .saw_nothing import random_steps
 
 EMPTY_PROMISE = "promise-empty"
 MAX_WORK = 2.0
-"""The limit of each search, in units of about a second."""
+"""The limit of the search at the given sizes, in units of about a second."""
 _KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.RECOVERABLE, PropertyKind.EVERY_STEP)
 
 
@@ -37,34 +36,55 @@ def empty_promises(check: Check, holding: Iterable[Property]) -> Iterator[Findin
     """Yield a notice for each size of 0 that leaves some of the promises empty."""
     promises = [promise for promise in holding if promise.kind in _KINDS and promise.refines is None]
     if promises and has_parts(check.system) and zero_sizes(model_of(check.system)):
-        with suppress(ModelError, UsageError):  # the model need not work at another size
-            yield from _describe(check, promises)
+        yield from _notices(check, promises)
 
 
-def _describe(check: Check, promises: Sequence[Property]) -> Iterator[Finding]:
-    outcomes = _decide_constancy(check, promises)
+def _notices(check: Check, promises: Sequence[Property]) -> Iterator[Finding]:
+    outcomes = _constancy_with(check, promises, {}, MAX_WORK)
     empty = [promise for promise in promises if outcomes[promise.name] is not Outcome.VIOLATED]
-    model = model_of(check.system)
-    for size in zero_sizes(model):
+    undecided: dict[str, list[Property]] = {}
+    for size in zero_sizes(model_of(check.system)):
         if not empty:
             return
-        larger = with_parameters(model, {size: 1})
-        system = check.system.replace(protocol=larger) if isinstance(check.system, System) else larger
-        own = {promise.name: promise for promise in promised(system)}  # they may depend on the size
-        outcomes = _decide_constancy(evolve(check, system=system), [own.get(one.name, one) for one in empty])
+        outcomes = _constancy_with(check, empty, {size: 1}, MIN_WORK)
+        undecided[size] = [promise for promise in empty if outcomes[promise.name] is Outcome.UNKNOWN]
         if filled := [promise for promise in empty if outcomes[promise.name] is Outcome.VIOLATED]:
-            names = enumerated([f'"{claim_of(promise)}"' for promise in filled])
-            words = size.lstrip("_").split("_")
-            reads, them = ("reads", "it") if len(filled) == 1 else ("read", "them")
-            text = (
-                f"with 0 {' '.join(words)}, {names} {reads} nothing that changes; "
-                f"to test {them}, use --{'-'.join(words)} 1"
-            )
-            yield Finding(EMPTY_PROMISE, text, rests_on=Basis.SAMPLE, promises=[one.name for one in filled])
+            yield _notice(size, filled, is_certain=True)
             empty = [promise for promise in empty if promise not in filled]
+    for size, candidates in undecided.items():
+        if doubted := [promise for promise in candidates if promise in empty]:
+            yield _notice(size, doubted, is_certain=False)
+            empty = [promise for promise in empty if promise not in doubted]
 
 
-def _decide_constancy(check: Check, promises: Sequence[Property]) -> dict[str, Outcome]:
+def _notice(size: str, promises: Sequence[Property], *, is_certain: bool) -> Finding:
+    names = enumerated([f'"{claim_of(promise)}"' for promise in promises])
+    words = size.lstrip("_").split("_")
+    reads, them = ("reads", "it") if len(promises) == 1 else ("read", "them")
+    doubt = "" if is_certain else ", and the search with 1 did not finish"
+    text = (
+        f"with 0 {' '.join(words)}, {names} {reads} nothing that changes{doubt}; "
+        f"to test {them}, use --{'-'.join(words)} 1{'' if is_certain else ' or more'}"
+    )
+    return Finding(EMPTY_PROMISE, text, rests_on=Basis.SAMPLE, promises=[one.name for one in promises])
+
+
+def _constancy_with(
+    check: Check, promises: Sequence[Property], sizes: dict[str, int], max_work: float
+) -> dict[str, Outcome]:
+    """Like ``_decide_constancy``, with other sizes. An error of the model decides nothing."""
+    try:
+        if sizes:
+            larger = with_parameters(model_of(check.system), sizes)
+            system = check.system.replace(protocol=larger) if isinstance(check.system, System) else larger
+            own = {promise.name: promise for promise in promised(system)}  # they may depend on the size
+            check, promises = evolve(check, system=system), [own.get(one.name, one) for one in promises]
+        return _decide_constancy(check, promises, max_work)
+    except ModelError, UsageError:
+        return {promise.name: Outcome.UNKNOWN for promise in promises}
+
+
+def _decide_constancy(check: Check, promises: Sequence[Property], max_work: float) -> dict[str, Outcome]:
     """Return, by the name of each promise, whether all that it reads keeps its initial value."""
     outcomes = {promise.name: Outcome.VIOLATED for promise in promises}
     probes = [_constancy(check.system, promise) for promise in promises]
@@ -74,7 +94,7 @@ def _decide_constancy(check: Check, promises: Sequence[Property]) -> dict[str, O
             if not probes:
                 return outcomes
     further = Check(check.system, probes, check.timing, limits=check.limits, stop_when_decided=True)
-    decision = search_briefly(further, MAX_WORK)
+    decision = search_briefly(further, max_work)
     return outcomes | {verdict.property.name: verdict.outcome for verdict in decision.verdicts}
 
 

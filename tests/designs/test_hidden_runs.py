@@ -4,15 +4,17 @@ import math
 import textwrap
 
 import pytest
+from attrs import frozen
 from designs.design import DESIGNS
+from testkit import doubtful_code
 from testkit import hidden_bugs as bugs
 from testkit import hidden_runs as runs
 from typer.testing import CliRunner
 
-from everyway import Outcome, assume, check, climb, timeout
+from everyway import Node, Outcome, Protocol, always, assume, check, climb, durable, timeout
 from everyway.api.schedules import spell
 from everyway.cli.program import app
-from everyway.explorer.conclusion import further_search
+from everyway.explorer.conclusion import empty_promises, further_search
 from everyway.language.semantics.bound import size_of
 from everyway.testing import CounterexampleFound, assert_holds, assert_kept, assert_survives, load_module
 
@@ -228,6 +230,79 @@ def test_a_handler_is_not_dead_if_it_is_listed_or_another_model_uses_it(assertio
     model = lock_with(tmp_path, *parts, may_be_unused=listed)
     assertion(model, crashes=0)
     assert check(model, crashes=0).outcome is Outcome.HOLDS
+
+
+SWITCHED = """
+    REGRANTS = False
+
+    class Switched(Server):
+        @choice
+        def grant_again(self):
+            if REGRANTS and self.grants == {grants}:
+                return self.become(grants=2).send("client", Grant())
+
+    Lock.nodes = lambda self: {{"server": Switched(9), "client": Client()}}
+"""
+
+
+@pytest.mark.parametrize(("grants", "outcome"), [(1, Outcome.HOLDS), (8, Outcome.UNKNOWN)])
+def test_a_handler_is_not_dead_if_it_runs_with_the_other_value_of_a_global_switch(grants, outcome, tmp_path):
+    model = lock_with(tmp_path, SWITCHED.format(grants=grants))
+    assert check(model, crashes=0).outcome is outcome
+    assert load_module(tmp_path / "lock.py").REGRANTS is False
+
+
+def test_the_terminal_reports_a_dead_handler_once_and_adds_its_guard(tmp_path):
+    lock_with(tmp_path)
+    for options in (["--crashes=0"], ["--quick", "--on=1", "--max-work=1"]):
+        text = " ".join(CliRunner().invoke(app, ["check", f"{tmp_path}/lock.py", *options]).output.split())
+        assert (text.count("never did anything"), text.count("notice in grant_again, ")) == (1, 1), text
+
+
+@pytest.mark.parametrize(("listed", "outcome"), [((), Outcome.UNKNOWN), (("remind",), Outcome.HOLDS)])
+def test_a_dead_timer_is_named_by_its_handler(listed, outcome):
+    @frozen
+    class Forgetful(Node):
+        debts: int = durable(0)
+
+        @timeout
+        def remind(self):
+            if self.debts:
+                return self.become(debts=0)
+
+    class Quiet(Protocol):
+        may_be_unused = listed
+
+        def nodes(self):
+            return {"debtor": Forgetful()}
+
+    report = check(
+        Quiet(), always(lambda world: world["debtor"].debts < 2, name="few"), crashes=0, strict=bool(listed)
+    )
+    assert report.outcome is outcome
+    assert listed or report.verdicts[0].why.endswith("add 'remind' to may_be_unused")
+
+
+def test_a_dead_function_has_one_notice():
+    texts = [one.text for one in check(doubtful_code.sale_without_buyer()).notices]
+    assert texts
+    assert len(texts) == len(set(texts))
+
+
+def test_an_empty_promise_gets_no_pass_if_the_larger_model_fails():
+    @frozen
+    class Fragile(runs.EmptyLog):
+        def nodes(self):
+            return {"log": runs.Log(self.entries)} if not self.entries else {}["log"]
+
+    [verdict] = check(Fragile(), crashes=0).verdicts
+    assert (verdict.outcome, "the search with 1 did not finish" in verdict.why) == (Outcome.UNKNOWN, True)
+
+
+def test_an_empty_promise_gets_no_pass_if_the_search_of_the_larger_model_is_cut_short(monkeypatch):
+    monkeypatch.setattr(empty_promises, "random_steps", lambda _: ())
+    [verdict] = check(runs.EmptyLog(), crashes=0, max_depth=0).verdicts
+    assert (verdict.outcome, "the search with 1 did not finish" in verdict.why) == (Outcome.UNKNOWN, True)
 
 
 def test_an_omitted_promise_gives_no_pass_unless_the_promises_are_selected(tmp_path):
