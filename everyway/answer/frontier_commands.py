@@ -11,8 +11,8 @@ from attrs import evolve
 from everyway.answer.arguments import command_of, with_faults
 from everyway.answer.shown_breaks import bugs_to_show
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.automatic.frontier.frontier import Break, Ending, Frontier
-from everyway.automatic.frontier.space.budgets import only
+from everyway.automatic.frontier.frontier import Break, Ending, Frontier, Standing
+from everyway.automatic.frontier.space.budgets import is_within, only
 from everyway.explorer.check import Check
 from everyway.explorer.engines.timed.zone_search import DECIDED, obstacle_to_progress
 from everyway.explorer.verdict import Outcome
@@ -20,6 +20,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.faults import FAULTS, Faults
 from everyway.language.network import Network
 from everyway.language.semantics.bound import NO_BOUND, Bound
+from everyway.language.semantics.outage_effects import unlimited_effects
 from everyway.language.semantics.polls import MAX_COPIES
 from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.system import System
@@ -50,7 +51,7 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
         bounded = check.with_added_bound(Bound(tuple(dict(limits).items())))  # the lower limit of each part
         for kind, promises in list(frontier.open_cells.items())[:1]:
             with suppress(UsageError):  # such as too many nodes for a partition, which the report states
-                yield _cell_command(bounded, model, kind, promises)
+                yield _open_cell_command(_with_one_more_kind(bounded, kind), model, promises)
         return
     if exceeded:
         yield command_of(
@@ -88,24 +89,51 @@ def gating_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]:
         names, options = [prop.name for prop in decided], ["--quick"] if frontier.is_quick else []
         yield command_of(frontier.check, model, names, is_automatic=True, options=options)
     others = [one for one in frontier.standings if one.is_open]
-    commands = [
-        _cell_command(frontier.check, model, kind, names)
-        for kind in frontier.kinds
-        if kind not in frontier.impossible
-        if (names := [one.property.name for one in others if one.most_survived(kind)])
+    gates = [
+        gate
+        for kind in frontier.occurring
+        if (surviving := [one for one in others if one.most_survived(kind)])
+        if (gate := _gate(_with_one_more_kind(frontier.check, kind), model, surviving))
     ]
-    if others and not commands:
-        commands = [command_of(frontier.check, model, [one.property.name for one in others])]
-    yield from commands
+    if gates:
+        yield from dict.fromkeys(gates)  # the given faults may include several kinds
+    elif gate := _gate(frontier.check, model, others) or _gate(
+        with_faults(frontier.check, Faults()), model, others
+    ):
+        yield gate
 
 
-def _cell_command(check: Check, model: Sequence[str], kind: str, promises: Sequence[str]) -> str:
-    """Return the single check of some promises under one fault of a kind."""
+def _gate(check: Check, model: Sequence[str], standings: Sequence[Standing]) -> str:
+    """Return the single check of those promises that are known to hold under its faults; empty if none is."""
+    counts = {kind: budget.count for kind, budget in fault_budgets(check.system) if kind != "heals"}
+    names = [
+        one.property.name
+        for one in standings
+        if one.budgets.holds(counts)
+        if not (one.is_partial and any(is_within(doubted.faults, counts) for doubted, _ in one.doubts))
+    ]
+    return command_of(check, model, names) if names else ""
+
+
+def _open_cell_command(check: Check, model: Sequence[str], promises: Sequence[str]) -> str:
+    """Return the single check of the first promise within its assumptions, with the others that share these."""
+    system = check.system
+    if isinstance(system, System) and system.has_outages:
+        effects = [
+            system.outage_effects & unlimited_effects(system.protocol.assumes, one) for one in promises
+        ]
+        promises = [one for one, own in zip(promises, effects, strict=True) if own == effects[0]]
+        check = evolve(check, system=system.replace(outage_effects=effects[0]))
+    return command_of(check, model, promises)
+
+
+def _with_one_more_kind(check: Check, kind: str) -> Check:
+    """Return a check with at least one fault of a kind."""
     given = fault_budgets(check.system)
     raised = {
         name: evolve(budget, count=budget.count or 1) for name, budget in given if name in only(kind, 1)
     }
-    return command_of(with_faults(check, evolve(given, **raised)), model, promises)
+    return with_faults(check, evolve(given, **raised))
 
 
 def _undecided_without_faults(frontier: Frontier) -> list[Property]:

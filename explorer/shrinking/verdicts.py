@@ -72,6 +72,7 @@ def _check_factory(check: Check, verdict: Verdict) -> Callable[[Any, Faults | No
     settings: Any = {}
     if isinstance(system, System):
         settings = {name: getattr(system, name) for name in ("timeouts", "network", "fairness", "copies")}
+        settings["outage_effects"] = system.given_outage_effects
     # A promise may depend on the model's parameters, so it is looked up again.
     request: list[Property] | None = [prop]
     if is_implicit(prop) or prop.kind is PropertyKind.NO_DEADLOCK:

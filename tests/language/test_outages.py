@@ -102,17 +102,57 @@ def test_the_messages_of_a_node_that_cannot_fail_only_wait():
     assert check(FromReliable(), partitions=1).outcome is Outcome.HOLDS
 
 
-def test_nothing_switches_off_the_suspicions():
+def test_a_node_that_cannot_fail_still_suspects():
     class Reliable(Standby):
         can_fail = False
 
-    class PerfectDetector(Failover):
-        assumes = assume(suspicions=0, losses=0)
-
+    class WithReliableStandby(Failover):
         def nodes(self):
             return super().nodes() | {"B": Reliable()}
 
-    assert check(PerfectDetector(), partitions=1).outcome is Outcome.VIOLATED
+    assert check(WithReliableStandby(), partitions=1).outcome is Outcome.VIOLATED
+
+
+class PerfectDetector(Failover):
+    assumes = assume(suspicions=0)
+
+
+@ENGINES
+@OUTAGES
+def test_an_outage_causes_no_suspicion_if_all_promises_assume_so(outage, options):
+    report = check(PerfectDetector(), **{outage: 1}, **options)
+    assert report.outcome is Outcome.HOLDS
+    assert f"a {outage[:-1]} causes no suspicion" in report.system.network_conditions
+
+
+@pytest.mark.parametrize(
+    "assumption",
+    [assume("two primaries", suspicions=0), assume(suspicions=1), assume(suspicions=0, partitions=0)],
+    ids=["one promise", "one suspicion", "no partitions"],
+)
+def test_other_assumptions_leave_the_suspicions(assumption):
+    model = type("Assuming", (Failover,), {"assumes": assumption})
+    assert check(model(), partitions=1).outcome is Outcome.VIOLATED
+
+
+@pytest.mark.parametrize(
+    ("effects", "broken"),
+    [
+        ("none", []),
+        ("losses", [SentOnce, AssumesNoLosses]),
+        ("suspicions", [Failover, PerfectDetector]),
+        ("Losses, suspicions", [SentOnce, AssumesNoLosses, Failover, PerfectDetector]),
+    ],
+)
+def test_a_check_can_name_the_effects(effects, broken):
+    models = [SentOnce, AssumesNoLosses, Failover, PerfectDetector]
+    assert [one for one in models if not check(one(), partitions=1, outage_effects=effects)] == broken
+
+
+@pytest.mark.parametrize("effects", ["loss", "none,losses", "", 3, [["losses"]]])
+def test_unknown_effects_are_refused(effects):
+    with pytest.raises(UsageError, match="the effects of an outage are"):
+        check(SentOnce(), partitions=1, outage_effects=effects)
 
 
 @frozen

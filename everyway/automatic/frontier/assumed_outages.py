@@ -13,8 +13,9 @@ from concurrent.futures import Executor
 
 from attrs import evolve
 
-from everyway.language import Faults
+from everyway.language import Faults, System
 from everyway.language.faults import OUTAGE_EFFECTS, OUTAGES
+from everyway.language.semantics.outage_effects import unlimited_effects
 from everyway.language.transition_system import fault_assumptions
 
 from .climb import Climb
@@ -26,9 +27,10 @@ from .knowledge.evidence import Evidence
 def by_outage_effects(evidence: Evidence, names: Iterable[str]) -> dict[frozenset[str], set[str]]:
     """Group some promises by the effects of an outage on which they assume no limit."""
     by_effects: dict[frozenset[str], set[str]] = defaultdict(set)
+    system = evidence.check.system
+    allowed = system.outage_effects if isinstance(system, System) else OUTAGE_EFFECTS
     for name in names:
-        assumptions = [one for one in fault_assumptions(evidence.check.system) if one.applies_to(name)]
-        by_effects[OUTAGE_EFFECTS - {kind for one in assumptions for kind, _ in one.at_most}].add(name)
+        by_effects[allowed & unlimited_effects(fault_assumptions(system), name)].add(name)
     return by_effects
 
 

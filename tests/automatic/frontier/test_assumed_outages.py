@@ -1,10 +1,13 @@
 """For ``assume``, a dropped message is a loss, and a suspicion in an outage is a false one."""
 
+import math
+
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 from testkit.outage_designs import Beat, Failover, Primary, SentOnce, Standby
 
 from everyway import Outcome, assume, choice, climb, durable, on, timeout
+from everyway.answer.frontier_commands import deciding_commands
 from everyway.automatic.frontier import assumed_outages
 
 
@@ -19,13 +22,28 @@ class NeedsDelivery(SentOnce):
 
 
 class NeedsDetector(Failover):
-    assumes = assume(suspicions=0, restarts=0)
+    assumes = assume("two primaries", suspicions=0, restarts=0)
 
 
 @pytest.mark.parametrize("model", [NeedsDelivery, NeedsDetector])
 def test_a_run_with_an_effect_that_is_assumed_away_is_a_known_limit(model):
     outcome, breaks = searched(model())
     assert (outcome, breaks["1 partition"]) == (Outcome.HOLDS, False)
+
+
+def test_an_effect_that_all_promises_assume_away_does_not_occur():
+    class PerfectDetector(Failover):
+        assumes = assume(suspicions=0, restarts=0)
+
+    outcome, breaks = searched(PerfectDetector())
+    assert (outcome, "1 partition" in breaks) == (Outcome.HOLDS, False)
+
+
+def test_the_check_of_an_open_cell_leaves_out_the_effects_that_are_assumed_away():
+    found = climb(NeedsDelivery(), quick=True, workers=1, within=math.inf, max_work=1e-9)
+    assert list(deciding_commands(evolve(found, kinds=("partitions",)), ["m.py"])) == [
+        "everyway check m.py --outage-effects suspicions --partitions 1 -p arrives"
+    ]
 
 
 def test_without_the_assumption_it_is_a_bug():
@@ -64,7 +82,7 @@ class Impatient(Standby):
 class BreaksByDelay(Failover):
     """Its shortest run under a partition has a suspicion, but a delayed greeting breaks it too."""
 
-    assumes = assume(suspicions=0, losses=0, premature=0, crashes=0)
+    assumes = assume("two primaries", suspicions=0, losses=0, premature=0, crashes=0)
 
     def nodes(self):
         return {"A": Greeting(), "B": Impatient()}

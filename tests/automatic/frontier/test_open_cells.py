@@ -10,6 +10,7 @@ from testkit.planning import keep_stages, set_limits
 from typer.testing import CliRunner
 
 from everyway import (
+    Fairness,
     Message,
     Node,
     Outcome,
@@ -18,6 +19,7 @@ from everyway import (
     choice,
     climb,
     durable,
+    eventually,
     on,
     recoverable,
     restart,
@@ -34,6 +36,7 @@ from everyway.automatic.frontier.results.undecided import why_undecided
 from everyway.cli.program import app
 from everyway.explorer.verdict import UndecidedBy, Verdict, Waits
 from everyway.language.semantics.bound import Bound
+from everyway.reports.frontier_verdict import describe_outcome
 
 MODEL = f"{__file__}:Repairs"
 
@@ -145,6 +148,59 @@ def test_without_a_decided_fault_the_gate_has_no_faults():
         "everyway check m.py --losses 1 -p caused -p repaired"
     ]
     assert list(gating_commands(found, ["m.py"])) == ["everyway check m.py --crashes 0 -p caused -p repaired"]
+
+
+@frozen
+class Worker(Node):
+    """After a restart it retries until its list of delays ends, beyond the boundary."""
+
+    tries: int = durable(0)
+    delay: int = durable(0)
+    is_recovering: bool = durable(False)
+    is_done: bool = durable(False)
+
+    @choice
+    def work(self):
+        if self.is_recovering and not self.is_done:
+            return self.become(tries=self.tries + 1, delay=(1, 2, 4, 8)[self.tries])
+        return None if self.is_done else self.become(is_done=True)
+
+    @restart
+    def recover(self):
+        return self.become(is_recovering=True)
+
+
+class Job(Protocol):
+    fairness = Fairness(restarts="weak")
+
+    def nodes(self):
+        return {"worker": Worker()}
+
+    def within_boundary(self, world):
+        return world["worker"].tries <= 2
+
+    def promises(self):
+        return [eventually(lambda world: world["worker"].is_done, name="finishes")]
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"), [({}, [["--crashes", "0", "-p", "finishes"]]), ({"crashes": 1, "restarts": 1}, [])]
+)
+def test_no_gate_repeats_given_faults_that_are_undecided(given, expected):
+    found = climb(Job(), within=math.inf, workers=1, quick=True, **given)
+    assert found.outcome is Outcome.UNKNOWN
+    gates = list(gating_commands(found, [f"{__file__}:Job"]))
+    assert [shlex.split(one)[3:] for one in gates] == expected
+    assert all(run(one).exit_code == 0 for one in gates)
+
+
+def test_the_ending_does_not_call_excluded_crashes_undecided():
+    class Restarting(Repairs):
+        fairness = Fairness(restarts="weak")
+
+    found = climb(Restarting(), "repaired", within=math.inf, max_work=1e-9, workers=1, quick=True)
+    open_only_after_crashes = evolve(found, kinds=("crashes", "restarts"))
+    assert describe_outcome(open_only_after_crashes).endswith("but restarts are undecided.")
 
 
 def test_an_open_cell_gets_a_bound_on_which_no_pass_rests():
