@@ -83,7 +83,7 @@ def with_dead_parts(check: Check, promises: Sequence[Property], findings: Sequen
 
 
 def _withholding(notice: Finding, system: TransitionSystem) -> Finding:
-    dead = evolve(notice, code=DEAD_PART, rests_on=Basis.SAMPLE, summary="", promises=None)
+    dead = Finding(DEAD_PART, notice.text, rests_on=Basis.SAMPLE, subject=notice.subject, role=notice.role)
     if notice.code in DEAD_FUNCTIONS:
         return dead
     fact, entries = notice.text, [notice.subject]
