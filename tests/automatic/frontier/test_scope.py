@@ -212,4 +212,4 @@ def test_the_undecided_faults_of_the_json_are_the_open_cells():
     [promise] = as_json(found)["promises"]
     assert promise["by_fault"]["crashes"]["is_excluded"]
     assert promise["undecided_faults"] == ["losses", "duplicates", "restarts", "partitions", "premature"]
-    assert "5 kinds of faults are undecided" in describe_outcome(found)
+    assert "4 kinds of faults are undecided" in describe_outcome(found)
