@@ -14,6 +14,7 @@ from everyway.language import Budget, Fairness, System
 from everyway.language.arguments import given_parameters, is_default
 from everyway.language.fairness import declared_fairness
 from everyway.language.faults import Faults, Timeouts
+from everyway.language.semantics.outage_effects import default_effects, format_effects
 from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.time.rules import Rule, Timing, with_default_delay
 from everyway.language.transition_system import TransitionSystem, fault_budgets, model_of
@@ -24,7 +25,7 @@ CHECK_OPTIONS = frozenset(
     duplicates engine fairness graph heals invariant json lasting losses max_depth max_seconds
     max_states max_work memory network no_deadlock no_symmetry on param partitions premature promise
     property quick quiet reduce report restarts search spill strict suspicions symmetry theme
-    timeout_of timeouts variant verbose wipes within""".split()  # noqa: SIM905
+    timeout_of timeouts variant verbose wipes within outage_effects""".split()  # noqa: SIM905
 )
 """The names of the options of ``everyway check``. Only ``--param`` sets a parameter that has one of these names."""
 _NOT_TAKEN_BY = {"check": (), "strength": ("bound",), "timing": ("timeouts", "fairness", "bound")}
@@ -50,7 +51,10 @@ def command_of(
         is_automatic: whether the command starts an automatic search at the faults of the check.
         options: further arguments.
     """
-    settings, faults = system_settings(check.system), fault_settings(check.system)
+    settings, faults = (
+        system_settings(check.system, may_add_faults=is_automatic),
+        fault_settings(check.system),
+    )
     if check.bound:
         settings["bound"] = check.bound.argument
     omitted = [*_NOT_TAKEN_BY[name], *(["timeouts"] if _implies_timeouts(check) else [])]
@@ -73,7 +77,7 @@ def fault_settings(system: TransitionSystem) -> dict[str, str]:
     }
 
 
-def system_settings(system: TransitionSystem) -> dict[str, str]:
+def system_settings(system: TransitionSystem, *, may_add_faults: bool = False) -> dict[str, str]:
     """Return the options that change a protocol's own semantics, apart from faults and bounds."""
     if not isinstance(system, System):
         return {}
@@ -84,6 +88,9 @@ def system_settings(system: TransitionSystem) -> dict[str, str]:
         settings["network"] = system.network.value
     if system.copies is not None:
         settings["copies"] = str(system.copies)
+    has_other_effects = system.outage_effects != default_effects(system.protocol.assumes)
+    if has_other_effects and (system.has_outages or may_add_faults):
+        settings["outage-effects"] = format_effects(system.outage_effects)
     if system.fairness != declared_fairness(system.protocol):
         settings["fairness"] = format_fairness(system.fairness, declared_fairness(system.protocol))
     return settings

@@ -23,7 +23,7 @@ from .assumed_outages import by_outage_effects
 from .checks.tasks import CheckTemplate
 from .climb import Climb, FurtherSearch
 from .frontier import Ending
-from .knowledge.bugs import has_found_bug
+from .knowledge.bugs import excused_outages, has_found_bug
 from .knowledge.implications import holds_with_any_copies, is_held, is_held_by_reduction, may_withhold
 from .space.axes import Axis
 from .space.configurations import Configuration
@@ -101,9 +101,17 @@ class _Searches:
         return [
             name
             for name in names
-            if is_held(evidence, name, cell) and not (is_included and is_held(evidence, name, early))
+            if self._is_unbroken(name, cell) and not (is_included and is_held(evidence, name, early))
             if evidence.has_given_axes or self._space.is_within_assumptions(name, cell)
         ]
+
+    def _is_unbroken(self, name: str, cell: Configuration) -> bool:
+        """Return whether a promise holds in a cell, or only effects of an outage that it assumes away break it."""
+        second = self._first.within_assumptions.get(name)
+        if second is not None and has_found_bug(second.evidence):
+            return False
+        is_excused = any(self._space.level(kind, cell) for kind in excused_outages(self._evidence, name))
+        return is_excused or is_held(self._evidence, name, cell)
 
     def _run_with_slow_choices(self, second: Climb, choices: frozenset[str]) -> frozenset[str]:
         """Run a search, and return the choices that one of its runs has overtaken although they are awaited."""
@@ -126,7 +134,7 @@ class _Searches:
         names = [
             one
             for one in names
-            if is_held(evidence, one, cell) and self._space.is_within_assumptions(one, cell)
+            if self._is_unbroken(one, cell) and self._space.is_within_assumptions(one, cell)
             if not self._covers_cuts(one, cell)
         ]
         if not names or "partitions" not in evidence.coverage.struck:
