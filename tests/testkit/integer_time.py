@@ -414,10 +414,14 @@ class IntegerTime:
         for number, edges in enumerate(self.edges):
             for action, target, _ in edges:
                 if action is None or not (
-                    action.is_fault or (self.is_optional_repair(action) and not repairs)
+                    self.is_fault(action) or (self.is_optional_repair(action) and not repairs)
                 ):
                     sources[target].append(number)
         return closure(goal, sources.__getitem__)
+
+    def is_fault(self, action: Action) -> bool:
+        """Whether no promise may rely on a step."""
+        return action.is_fault
 
     def is_optional_repair(self, action: Action) -> bool:
         """Whether ``repairs=False`` rules out a step. A fault with a length always ends, so its end is not one."""
@@ -453,7 +457,7 @@ class IntegerTime:
     # A run has finitely many faults, so no loop contains one.
 
     def repeatable_edges(self, number: int) -> list[Edge]:
-        return [edge for edge in self.edges[number] if not (edge.action and edge.action.is_fault)]
+        return [edge for edge in self.edges[number] if not (edge.action and self.is_fault(edge.action))]
 
     def fair_loops(self, states: set[int]) -> list[set[int]]:
         """Return the maximal loops within some states that are counterexamples to liveness."""
@@ -513,7 +517,7 @@ class IntegerTime:
                 yield loop
 
     def fairness_classes(self, edges: Iterable[Edge]) -> set[tuple[str, Hashable]]:
-        actions = [edge.action for edge in edges if edge.action and not edge.action.is_fault]
+        actions = [edge.action for edge in edges if edge.action and not self.is_fault(edge.action)]
         return set(filter(None, map(self.fairness_class, actions)))
 
     def fairness_class(self, action: Action) -> tuple[str, Hashable] | None:

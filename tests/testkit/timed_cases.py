@@ -95,6 +95,8 @@ class HandlerSpec:
         if self.trigger == "timeout":
             keywords = ", ".join(self._timeout_keywords(has_duration))
             yield f"@timeout({keywords})" if keywords else "@timeout"
+        elif self.trigger == "suspect" and has_duration and self.bounds != ANY:
+            yield f"@suspect(after={str(self.bounds)!r})"
         elif self.trigger.islower():
             yield f"@{self.trigger}"
         else:
@@ -167,6 +169,7 @@ class TimedCase:
     copies: int | None = None
     lasting: Mapping[str, Bounds] = field(factory=dict)
     """How long ``crashes``, ``partitions`` and ``cuts`` last. A minimum of 0 is left out of the model."""
+    may_be_unused: tuple[str, ...] = ()
 
     @cached_property
     def model(self) -> Protocol:
@@ -222,6 +225,8 @@ class TimedCase:
         if self.fairness or self.exempt:
             strengths = "".join(f"{kind}={strength!r}, " for kind, strength in self.fairness.items())
             yield f"fairness = Fairness({strengths}exempt={list(self.exempt)})"
+        if self.may_be_unused:
+            yield f"may_be_unused = {self.may_be_unused}"
         if is_timed and (self._states_delays or self.lasting):
             yield f"timing = Timing({', '.join(self._timing_arguments())})"
         yield from ("", "def nodes(self):")

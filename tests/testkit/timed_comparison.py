@@ -5,6 +5,7 @@ From the folder ``tests``:
     python -m testkit.timed_comparison 0 500               # seeds 0 to 499: worlds, safety and goals
     python -m testkit.timed_comparison 0 200 --liveness
     python -m testkit.timed_comparison 0 300 --extended    # changing durations, lengths of faults, deadlines
+    python -m testkit.timed_comparison 0 300 --detectors   # failure detectors with a duration
     python -m testkit.timed_comparison 17                  # one seed: prints its model, and then the differences
 """
 
@@ -22,6 +23,7 @@ from everyway.explorer.engines.timed.search import TimedSearch
 from testkit.integer_time import IntegerTime, TooManyStatesError
 from testkit.random_timed_cases import features_of, random_case, random_extended_case, random_liveness_case
 from testkit.timed_cases import PromiseSpec, TimedCase
+from testkit.timed_detectors import IntegerDetectors, random_detector_case
 
 MAX_ZONES = 2_000
 """A case with more zones is too large, unless these already contain a wrong world."""
@@ -95,6 +97,17 @@ def extended_differences(case: TimedCase, tally: Counter[str] | None = None) -> 
         case = evolve(case, copies=1)  # the limit that the oracle has applied
     derived = evolve(case, promises=promises_on_views(oracle) | deadlines_at_borders(oracle))
     return [*report_differences(oracle, case, tally), *report_differences(oracle, derived, tally)]
+
+
+def detector_differences(case: TimedCase, tally: Counter[str] | None = None) -> list[str]:
+    """Describe how the checker differs from the oracle for detectors, also with each deadline at its border."""
+    oracle = IntegerDetectors(case, MAX_EXTENDED_STATES)
+    promises = case.promises | deadlines_at_borders(oracle)
+    if "crashes" in case.lasting:  # the oracle's worlds then have another budget of restarts
+        promises |= promises_on_views(oracle)
+    elif found := list(world_differences(oracle)):
+        return found
+    return list(report_differences(oracle, evolve(case, promises=promises), tally))
 
 
 def promises_on_views(oracle: IntegerTime) -> dict[str, PromiseSpec]:
@@ -175,10 +188,13 @@ def main() -> int:
     parser.add_argument("count", type=int, nargs="?", default=1, help="the number of seeds")
     parser.add_argument("--liveness", action="store_true")
     parser.add_argument("--extended", action="store_true")
+    parser.add_argument("--detectors", action="store_true")
     arguments = parser.parse_args()
     generate, compare = random_liveness_case if arguments.liveness else random_case, differences
     if arguments.extended:
         generate, compare = random_extended_case, extended_differences
+    if arguments.detectors:
+        generate, compare = random_detector_case, detector_differences
     tally: Counter[str] = Counter()
     for seed in range(arguments.first, arguments.first + arguments.count):
         case = generate(seed)
