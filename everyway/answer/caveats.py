@@ -24,6 +24,7 @@ from everyway.language.finding import COPY_WITHHELD, REQUESTS_MERGED, assumption
 from everyway.language.finding_kinds import Claim, kind_of
 from everyway.language.handler import Occasion
 from everyway.language.semantics.fairness_summary import fair_steps, fairness_remarks
+from everyway.language.semantics.lasting_faults import describe_restarts
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated
 
@@ -105,7 +106,9 @@ def caveats_of_check(record: CheckRecord) -> Iterator[Finding]:
     if any(prop.kind is PropertyKind.TEMPORAL for prop in check.properties):
         limit = ", as far as the budget allows"
         if faults.restarts and fairness.restarts is Strength.WEAK:
-            yield assumption("budgeted-repairs", f"crashed nodes restart{limit}")
+            exception = describe_restarts(check.system)
+            but = f", but {exception}" if exception else ""
+            yield assumption("budgeted-repairs", f"crashed nodes restart{limit}{but}")
         has_early_heal = any(verdict.early_heal for verdict in record.verdicts)
         if (faults.partitions or faults.cuts) and fairness.heals is Strength.WEAK and not has_early_heal:
             yield assumption("budgeted-repairs", f"partitions heal{'' if faults.heals is None else limit}")

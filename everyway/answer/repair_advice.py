@@ -11,7 +11,7 @@ from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
 from everyway.language.fairness import Strength
-from everyway.language.semantics.lasting_faults import LastingFaults
+from everyway.language.semantics.lasting_faults import LastingFaults, staying_down
 from everyway.language.world import World
 from everyway.support.naming import enumerated
 
@@ -97,8 +97,8 @@ def describe_missing_restarts(report: CheckRecord, *, in_python: bool = False) -
     for verdict in report.verdicts:
         run = verdict if verdict.unconfirmed is None else verdict.unconfirmed.verdict
         prop, end = verdict.property, run.path[-1].state if run.path else None
-        is_down = isinstance(end, World) and not all(end.up) and prop.kind in kinds and prop.repairs
-        if is_down and (are_fair or prop.awaits_restarts):
+        is_down = isinstance(end, World) and end.up.count(False) > len(staying_down(system, [end]))
+        if is_down and prop.kind in kinds and prop.repairs and (are_fair or prop.awaits_restarts):
             reason = "restarts are fair" if are_fair else f'"{claim_of(prop)}" relies on restarts'
             limit, needed = system.faults.restarts, system.faults.crashes.limit
             option = f"restarts={needed}" if in_python else f"--restarts {needed}"

@@ -18,7 +18,7 @@ from everyway.invariants.machinery.property import Broken, Property, PropertyKin
 from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary
 from everyway.language import System
 from everyway.language.semantics.bound import NO_BOUND, NO_BOUNDARY
-from everyway.language.semantics.lasting_faults import LastingFaults
+from everyway.language.semantics.lasting_faults import describe_lasting
 from everyway.language.semantics.runs import Transition
 from everyway.language.transition_system import TransitionSystem, has_parts, with_bound
 
@@ -111,7 +111,7 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
         trace = replayed_lockout(system, goal, schedule, partial(_find_round, verdict))
     headline = f"{capitalized(trace.property)}: {verdict.stall.headline or verdict.why}"
     if isinstance(system, System) and (states := verdict.loop_states):
-        trace = evolve(trace, lasting=str(LastingFaults.of(system, states).repairable(system, states[-1])))
+        trace = evolve(trace, lasting=describe_lasting(system, states, 0))
     return evolve(
         trace,
         stall=verdict.why,

@@ -117,10 +117,11 @@ def _break_of_cell(standing: Standing, kind: str) -> Break | None:
     if known.is_ignored:
         return _break_of_cell(standing, "crashes")
     runs = deciding.breaks_under(kind, ANY)
+    faults = Combination(only(standing.deciding_kind(kind), known.stalls_at or known.number))
     runs += [
         found
         for found in (deciding.despite_repairs, deciding.unconfirmed, deciding.further_stall)
-        if found is not None and found.combination == Combination(only(kind, known.stalls_at or known.number))
+        if found is not None and found.combination == faults
     ]
     if known.stalls_at:
         return next((found for found in runs if not is_confirmed(found)), None)

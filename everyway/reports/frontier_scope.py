@@ -74,6 +74,6 @@ def _assumptions(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: boo
     """Return the caveats, except those that the title, the legend or the ending states."""
     stated = caveats_in_ending(frontier) | ({SEARCH_BOUNDED} if is_bound_in_title else set())
     caveats = [one for one in answer_of(frontier).caveats(is_verbose=is_verbose) if one.code not in stated]
-    if "excluded" in legend(frontier) and not is_verbose:
+    if legend(frontier).keys() & {"excluded", "crash"} and not is_verbose:
         caveats = [one for one in caveats if (one.code, one.subject) != (FAIR_REPAIRS, "restarts")]
     return wording(caveats, is_verbose=is_verbose)

@@ -42,6 +42,7 @@ _OF_PROTOCOLS = (
     "timing",
     "merges_copies",
     "assumes",
+    "may_stay_down",
     "tones",
     "in_flight",
     "observers",

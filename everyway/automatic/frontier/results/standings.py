@@ -41,7 +41,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.boundary import parts_of
 from everyway.language.finding import Finding, reason_for_missing_runs
-from everyway.language.semantics.lasting_faults import LastingFaults
+from everyway.language.semantics.lasting_faults import LastingFaults, staying_down
 from everyway.language.semantics.runs import follow, system_for_run
 from everyway.language.transition_system import fault_assumptions
 from everyway.support.naming import enumerated
@@ -76,7 +76,7 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
 
     survived = tuple(Combination(counts) for counts in sorted(budgets.largest(), key=order))
     any_of = budgets.any_of(extent.independent_kinds)
-    despite = _despite_restarts(evidence, prop.name)
+    despite, system = _despite_restarts(evidence, prop.name), evidence.check.system
     unreached = {} if held else extent.unreached(prop.name)
     return Standing(
         prop,
@@ -98,6 +98,7 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         stalls=_stalls(evidence, prop.name),
         doubts=_doubts(evidence, prop),
         wider=_wider_bound(evidence, extent, prop.name),
+        may_stay_down=system.optional_restarts if isinstance(system, System) else frozenset(),
         further_stall=_further_stall(evidence, prop.name) if outcome is Outcome.VIOLATED else None,
     )
 
@@ -140,7 +141,7 @@ def _wider_bound(evidence: Evidence, extent: Extent, name: str) -> WiderBound | 
     kinds = [axis.name for axis in evidence.axes if axis.is_fault]
     most = {kind: ANY if budgets.holds(only(kind, ANY)) else budgets.most(kind) for kind in kinds}
     if evidence.relies_on_restarts(name):
-        most.pop("crashes", None)  # no node stayed down
+        most.pop("crashes", None)  # "restarts" stands for both
     survives = {kind: count for kind, count in most.items() if count}
     return WiderBound(evidence.bounding.bound(level), survives) if budgets.checked else None
 
@@ -277,7 +278,7 @@ def _undecided_run(evidence: Evidence, config: Configuration | None, undecided: 
         return None
     check, verdict = _as_single_check(evidence, config, found.verdict)
     verdict = evolve(verdict, outcome=Outcome.UNKNOWN, why=undecided.why)
-    return Break(combination(evidence, config), check, verdict, is_mistake=True)
+    return Break(_faults_of_run(evidence, config, verdict), check, verdict, is_mistake=True)
 
 
 def _standing_in(second: Climb, prop: Property, impossible: Mapping[str, str]) -> Standing:
@@ -397,8 +398,16 @@ def break_at(evidence: Evidence, prop: Property, config: Configuration) -> Break
     needed, violation = needed_by_run(evidence, prop.name, config)
     check, verdict = _as_single_check(evidence, needed, violation)
     verdict = evolve(verdict, why=evidence.remarks.get((prop.name, config), ""))
-    found = Break(combination(evidence, needed), check, verdict, is_bug(evidence, prop.name, config))
+    found = Break(
+        _faults_of_run(evidence, needed, verdict), check, verdict, is_bug(evidence, prop.name, config)
+    )
     return _with_fewest_copies(evidence, found)
+
+
+def _faults_of_run(evidence: Evidence, config: Configuration, verdict: Verdict) -> Combination:
+    last = [visit.state for visit in (verdict.path or ())[-1:]]
+    unused = len(staying_down(evidence.check.system, last))
+    return evolve(combination(evidence, config), unused_restarts=unused)
 
 
 def _as_single_check(evidence: Evidence, config: Configuration, violation: Verdict) -> tuple[Check, Verdict]:

@@ -456,4 +456,4 @@ def _treated(system: System, name: str) -> tuple[Any, ...]:
         *(name in budget.only for _, budget in system.faults),
         *(name in ends for ends in system.protocol.links),
     )
-    return (*named, name if any(named) else "", system.roles[name])
+    return (*named, name if any(named) else "", system.roles[name], name in system.optional_restarts)
