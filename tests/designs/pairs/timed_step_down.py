@@ -49,6 +49,6 @@ promises = [two_primaries]
 
 # Verdicts.
 
-FAULTS = {"partitions": 1}
+FAULTS = {"partitions": 1, "cuts": 0}
 BREAKS = {"Wrong": "two primaries"}
-UNDECIDED = dict.fromkeys(["simulate", "resume", "prove", "symbolic"], "it has no time bounds")
+UNDECIDED = dict.fromkeys(["simulate", "resume", "prove"], "it has no time bounds")
