@@ -29,6 +29,7 @@ def needs_excused_effects(evidence: Evidence, name: str, verdict: Verdict) -> bo
     path = (verdict.unconfirmed.verdict if verdict.unconfirmed else verdict).path
     assumptions = fault_assumptions(evidence.check.system)
     actions = [visit.action for visit in path if visit.action] if path and assumptions else []
+    actions = [one for one in actions if not getattr(one, "is_timed_suspicion", False)]  # these are no faults
     has_effects = any(action.by_outage for action in actions)
     return has_effects and not all(one.allows_outage_effects(name, actions) for one in assumptions)
 
