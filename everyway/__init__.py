@@ -51,8 +51,10 @@ if _typing.TYPE_CHECKING:
     )
     from everyway.language import (
         LATER,
+        PASSED,
         REMOVED,
         Action,
+        Deadline,
         Envelope,
         Event,
         EverywayError,
@@ -80,6 +82,7 @@ if _typing.TYPE_CHECKING:
         assume,
         at_most,
         choice,
+        deadline,
         durable,
         each,
         on,
@@ -115,8 +118,10 @@ __version__ = "0.19.0"
 
 __all__ = [
     "LATER",
+    "PASSED",
     "REMOVED",
     "Action",
+    "Deadline",
     "Envelope",
     "Event",
     "EverywayError",
@@ -157,6 +162,7 @@ __all__ = [
     "choice",
     "climb",
     "compare",
+    "deadline",
     "durable",
     "each",
     "eventually",

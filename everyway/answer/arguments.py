@@ -22,7 +22,7 @@ from everyway.support.shell import command_line
 CHECK_OPTIONS = frozenset(
     """ascii as_test bound brief checkpoint climb copies crashes cuts deadlock debug delay diagram drift
     duplicates engine fairness graph heals invariant json lasting losses max_depth max_seconds
-    max_states max_work memory network no_deadlock no_symmetry on param partitions premature promise
+    max_states max_work memory network no_deadlock no_symmetry on param partitions pauses premature promise
     property quick quiet reduce report restarts search spill strict suspicions symmetry theme
     timeout_of timeouts variant verbose wipes within""".split()  # noqa: SIM905
 )

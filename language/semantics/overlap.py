@@ -58,7 +58,7 @@ class OverlappingBehaviour(Behaviour):
 
     def on_delivery(self, state: Node, envelope: Envelope, seen: Seen = NOTHING) -> Answer:
         """Return the outcomes of delivering a message to each worker that may take it."""
-        if not has_workers(state):
+        if not has_workers(state) or state.open_pause:
             return super().on_delivery(state, envelope, seen)
         deliver = partial(super().on_delivery, envelope=envelope, seen=seen)
         if envelope.call is Call.ANSWER:

@@ -30,6 +30,9 @@ def outages_in(world: World) -> Iterator[OutageTimer]:
     for name, is_up in zip(world.roster.names, world.up, strict=True):
         if not is_up:
             yield OutageTimer("crashes", (name,))
+    for node in world.states:
+        if node.open_pause:
+            yield OutageTimer("pauses", (node.id,))
     if world.is_partitioned:
         yield OutageTimer("partitions", ())
     for link in sorted(world.cut_links):
@@ -40,6 +43,8 @@ def outage_ended_by(action: Action) -> OutageTimer | None:
     """Return the fault that a step repairs, if that fault lasts before it."""
     if action.kind is Kind.HEAL:
         return OutageTimer("cuts", action.link) if action.link else OutageTimer("partitions", ())
+    if action.kind is Kind.RESUME and action.node is not None:
+        return OutageTimer("pauses", (action.node,))
     if action.kind.effects.starts_node and action.node is not None:
         return OutageTimer("crashes", (action.node,))
     return None
