@@ -1,222 +1,227 @@
-"""Deadlines as values: what ``now() + 30 s`` is in real code. Nodes store them, send them and test ``has_passed``.
+"""Deadlines: what ``now() + 30 s`` is in real code. Nodes store them, send them and test ``has_passed``.
 
-A deadline that has not passed is a *slot* of the node that has made it, and each slot is a timer of that node. When it
-expires, every occurrence of the deadline in the world becomes the one value ``PASSED``. So a slot is free again at
-once, no stale copy can come back to life, and ``has_passed`` reads nothing but the value.
+A running deadline is a *slot* of the node that has made it, and each slot is a timer of that node. When the timer
+expires, every occurrence of the deadline in the world becomes ``PASSED``. So the slot is free again at once, no stale
+copy can come back to life, and ``has_passed`` reads nothing but the value. ``semantics/deadline_slots.py`` does that.
 
-The timer runs while its maker holds the deadline, also while that node is down or paused. After each step, the maker's
-``open_deadlines`` become those that occur in other nodes, in variables or in messages. So the timers of a node follow
-from its own value, and a deadline that nobody holds costs no clock.
+All deadlines that have passed are equal in the model, unlike real timestamps. So a model must not compare them.
 """
 
-from __future__ import annotations
-
 import sys
-from collections.abc import Callable, Hashable, Iterable, Iterator
-from enum import Enum
-from functools import lru_cache
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from inspect import Signature
 from opcode import opmap
-from typing import Any, NoReturn
+from types import FrameType
+from typing import NoReturn, Self
 
-import attrs
 from attrs import evolve, frozen
 
-from everyway.inspection.attributes import attributes_of
 from everyway.inspection.name_clashes import HANDLER_MARK
 from everyway.inspection.ownership import Owner, owner_of_file
 from everyway.support.errors import ModelError
-from everyway.support.naming import order_key
 
 from .action import Action, Kind
-from .copying import constructor_values, with_fields
 from .handler import After, Occasion, Trigger
-from .map import Map
 from .message import NodeId
-from .network import Link
 from .node import Node
-from .step import Step
-from .world import Timer
+from .world import Timer, World
 
-MAX_SLOTS = 8
-"""The most deadlines of one name that a node may have running. Each is a clock, and the zones grow fast."""
-_ONLY_HAS_PASSED = (
-    "a deadline has only has_passed. For a margin, declare a shorter deadline and make both in one step. "
-    "To tell two leases apart, number them. In place of max(), keep both deadlines."
+ONLY_HAS_PASSED = (
+    "a deadline has only has_passed, and neither it nor a value that holds it can be compared.\n"
+    "For a margin, declare a shorter deadline and make both in one step. To tell two leases apart, number them. In "
+    "place of max(), keep both deadlines."
 )
+_Origin = tuple[NodeId, str, NodeId]
+"""The maker, the name and the reader of a deadline."""
+_COMPARING_METHODS = frozenset({"__eq__", "__ne__", "__contains__"})
+_COMPARING_OPCODES = frozenset({opmap["COMPARE_OP"], opmap["CONTAINS_OP"]})
 
 
-@frozen(eq=False)
-class Deadline:
+class _WithNotes:
+    """The attributes of a ``Deadline`` that are no part of its value. A copy has neither."""
+
+    __slots__ = ("_label", "_readers")
+
+
+@frozen(eq=False, repr=False)
+class Deadline(_WithNotes):
     """A point in time. Get one from a ``deadline(...)`` of a node class; ``PASSED`` is any time in the past."""
 
     name: str = ""
-    reader: Hashable = ""
     maker: NodeId = ""
+    reader: NodeId = ""
+    """The node that it was made for, or else the only one that it was first sent to; otherwise empty."""
     slot: int = 0
     """Counted from 1. It is 0 until the handler that makes the deadline has returned."""
+
+    def __attrs_post_init__(self) -> None:
+        if self.name and not self.maker:
+            raise ModelError(f"Deadline({self.name!r}) makes no deadline. {_how_to_declare('lease')}")
 
     @property
     def has_passed(self) -> bool:
         """Whether the clock has reached the deadline. At the very instant, either answer is tried."""
+        if (readers := getattr(self, "_readers", None)) is not None:
+            readers.note_read(self)
         return not self.name
 
-    @property
-    def timer(self) -> Timer:
-        """The timer of its slot."""
-        return Timer(self.maker, self.name, f"{self.reader}#{self.slot}")
-
-    @property
-    def expiry(self) -> Action:
-        """The step in which it passes."""
-        return Action(Kind.EXPIRY, node=self.maker, handler=self.name, deadline=self)
-
     def __hash__(self) -> int:
-        return hash((self.name, self.reader, self.maker, self.slot))
+        if _opcode_in_model(sys._getframe(1)) == opmap["CONTAINS_OP"]:
+            self._refuse()
+        return hash((self.name, self.maker, self.reader, self.slot))
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Deadline):
             return NotImplemented
-        caller = sys._getframe(1)
-        is_operator = caller.f_code.co_code[caller.f_lasti] == opmap["COMPARE_OP"]
-        if is_operator and owner_of_file(caller.f_code.co_filename) is Owner.USER:
-            self._refuse()  # all that have passed are equal here, unlike real timestamps
-        return (self.name, self.reader, self.maker, self.slot) == attrs.astuple(other, recurse=False)
+        own = self.name, self.maker, self.reader, self.slot
+        is_equal = own == (other.name, other.maker, other.reader, other.slot)
+        # A set may compare equal items when it is built. Unequal ones are compared by a search, such as ``index``.
+        opcode = _opcode_in_model(_comparing_frame(sys._getframe(1)))
+        if opcode in _COMPARING_OPCODES or not (opcode is None or is_equal):
+            self._refuse()
+        return is_equal
 
     def _refuse(self, *_: object) -> NoReturn:
-        raise ModelError(_ONLY_HAS_PASSED)
+        raise ModelError(ONLY_HAS_PASSED)
 
-    __lt__ = __le__ = __gt__ = __ge__ = __add__ = __sub__ = _refuse
+    __lt__ = __le__ = __gt__ = __ge__ = __add__ = __radd__ = __sub__ = __rsub__ = _refuse
 
-    def __str__(self) -> str:
-        return f"{self.maker}.{self.name}{self.timer.callee}" if self.name else "passed"
+    def __repr__(self) -> str:
+        if not self.name:
+            return "passed"
+        return f"{self.name} of {self.maker}" + (f" for {self.reader}" if self.reader else "")
 
 
 PASSED = Deadline()
 """A deadline in the past: the initial value of a field that holds one."""
 
 
-class _Declaration:
-    def __init__(self, after: After) -> None:
+def _comparing_frame(frame: FrameType) -> FrameType | None:
+    """Return the frame that has started a comparison, perhaps of containers; None if it compares steps or worlds."""
+    while frame.f_code.co_name in _COMPARING_METHODS and frame.f_back is not None:
+        if isinstance(frame.f_locals.get("self"), World | Action):
+            return None
+        frame = frame.f_back
+    return frame
+
+
+def _opcode_in_model(frame: FrameType | None) -> int | None:
+    """Return the instruction that a frame executes, if its code is the user's."""
+    if frame is None or owner_of_file(frame.f_code.co_filename) is not Owner.USER:
+        return None
+    return frame.f_code.co_code[frame.f_lasti]
+
+
+def _how_to_declare(name: str) -> str:
+    return f'Write {name} = deadline("10s") in the body of a node class, and self.{name}() in its handlers.'
+
+
+class DeadlineDeclaration:
+    """The result of ``deadline``. Like a method, it is bound to the node through which it is read."""
+
+    __signature__ = Signature()  # ``inspect`` would take it for a built-in method
+
+    def __init__(self, after: After, name: str = "", maker: NodeId = "") -> None:
+        self._after, self._name, self._maker = after, name, maker
         setattr(self, HANDLER_MARK, Trigger(Occasion.DEADLINE, after=after))
 
     def __set_name__(self, _: type, name: str) -> None:
         self._name = name
 
-    def __call__(self, reader: Hashable = "") -> Deadline:
-        return Deadline(self._name, reader)
+    def __get__(self, node: Node | None, _: type) -> Self:
+        return self if node is None else type(self)(self._after, self._name, node.id)
+
+    def __call__(self, reader: NodeId = "") -> Deadline:
+        """Return a new deadline."""
+        if not self._maker:
+            self.refuse_as_value()
+        return Deadline(self._name, self._maker, reader)
+
+    def __getattr__(self, name: str) -> NoReturn:
+        if name == "has_passed":
+            self.refuse_as_value()
+        raise AttributeError(name)
+
+    def refuse_as_value(self) -> NoReturn:
+        """Raise ``ModelError``, because the model uses the declaration in the place of a deadline."""
+        raise ModelError(
+            f"deadline(...) only declares a duration. {_how_to_declare(self._name or 'lease')} Keep the result in a "
+            "field that starts as PASSED."
+        )
 
 
 def deadline(after: After) -> Callable[..., Deadline]:
     """Declare a kind of deadline in a node class. With ``lease = deadline("10s")``, ``self.lease()`` is now + 10 s.
 
-    ``after`` is as for ``@timeout``. ``self.lease(reader)`` makes a separate deadline for each argument: with a range,
-    they pass at different times, as one timestamp does on skewed clocks.
+    ``after`` is as for ``@timeout``. ``self.lease(reader)`` makes a separate deadline for each node that it is given:
+    with a range, they pass at different times, as one timestamp does on skewed clocks.
     """
-    return _Declaration(after)
+    return DeadlineDeclaration(after)
 
 
-# Finding and replacing deadlines in values.
+def timer_of_deadline(running: Deadline) -> Timer:
+    """Return the timer of a deadline's slot."""
+    return Timer(running.maker, running.name, f"{running.reader}#{running.slot}")
 
 
-def _parts(value: Any) -> Any:
-    if isinstance(value, tuple | frozenset):
-        return value
-    if value is None or isinstance(value, str | int | Enum) or callable(value):
-        return ()
-    if isinstance(value, frozendict):
-        return tuple(value.items())
-    kind: Any = type(value)
-    return (constructor_values(value) if attrs.has(kind) else dict(attributes_of(value))).values()
+def expiry_of(running: Deadline) -> Action:
+    """Return the step in which a deadline passes."""
+    return Action(Kind.EXPIRY, node=running.maker, handler=running.name, deadline=running)
 
 
-@lru_cache(maxsize=1 << 16)
-def deadlines_in(value: Any) -> frozenset[Deadline]:
-    """Return the deadlines within a value that have not passed."""
-    if isinstance(value, Deadline):
-        return frozenset(() if value.has_passed else (value,))
-    return frozenset().union(*map(deadlines_in, _parts(value)))
+def labelled(running: Deadline, label: str) -> Deadline:
+    """Return an equal deadline, which reports show by a label."""
+    copy = evolve(running)
+    object.__setattr__(copy, "_label", label)
+    return copy
 
 
-def _replaced(value: Any, old: Deadline, new: Deadline) -> Any:
-    if old not in deadlines_in(value):
-        return value
-    kind: Any = type(value)
-    if kind is Deadline:
-        return new
-    if isinstance(value, tuple):
-        return getattr(kind, "_make", tuple)(_replaced(item, old, new) for item in value)
-    if isinstance(value, frozenset):
-        if len(found := frozenset(_replaced(item, old, new) for item in value)) == len(value):
-            return found
-    elif isinstance(value, Map):
-        if not any(map(deadlines_in, value)):
-            return with_fields(value, {"entries": _replaced(value.entries, old, new)})
-    elif attrs.has(kind):
-        fields = constructor_values(value)
-        return with_fields(value, {name: _replaced(item, old, new) for name, item in fields.items()})
-    else:
-        raise ModelError(
-            f"a {kind.__name__} cannot hold a deadline. Use a tuple, a Map or a class with @frozen."
-        )
-    raise ModelError(
-        "a deadline cannot tell the items of a set or the keys of a Map apart. Give each item an id."
-    )
+def label_of(value: Deadline) -> str:
+    """Return the text of a deadline in reports. Stored schedules use ``str``, which has no times."""
+    return getattr(value, "_label", str(value))
 
 
-def after_expiry[T](value: T, expired: Deadline) -> T:
-    """Return a node, an envelope or the value of a variable once a deadline has passed."""
-    if isinstance(value, Node) and expired in value.open_deadlines:
-        value = with_fields(value, {"open_deadlines": value.open_deadlines - {expired}})
-    found: T = _replaced(value, expired, PASSED)
-    return found
+class DeadlineReaders:
+    """Records which nodes read the running deadlines of one system.
 
+    Deadlines that differ only in their slots count as one. A promise that reads a deadline stands for each node that
+    stores it.
+    """
 
-@frozen
-class Expiry:
-    """The change to a link when a deadline passes."""
+    def __init__(self) -> None:
+        self._acting: NodeId | None = None
+        """The node whose handler is running."""
+        self._readers: defaultdict[_Origin, set[NodeId | None]] = defaultdict(set)
+        self._holders: defaultdict[_Origin, set[NodeId]] = defaultdict(set)
 
-    expired: Deadline
+    @contextmanager
+    def acting_as(self, node: NodeId) -> Iterator[None]:
+        """Count the reads within the context as those of a node."""
+        self._acting = node
+        try:
+            yield
+        finally:
+            self._acting = None
 
-    def applied(self, link: Link) -> Link:
-        """Return the link with this change applied."""
-        if not any(self.expired in deadlines_in(envelope) for envelope in link.content()):
-            return link
-        return link.mapped(lambda envelope: after_expiry(envelope, self.expired))
+    def watch(self, new: Deadline) -> None:
+        """Have a deadline report its reads."""
+        object.__setattr__(new, "_readers", self)
 
+    def note_read(self, read: Deadline) -> None:
+        """Record that the acting node, or else a promise, has read a deadline."""
+        self._readers[read.maker, read.name, read.reader].add(self._acting)
 
-def own_deadlines(node: Node) -> list[Deadline]:
-    """Return the deadlines whose timers run at a node."""
-    return sorted((one for one in deadlines_in(node) if one.maker == node.id), key=order_key)
+    def note_holder(self, held: Deadline, node: NodeId) -> None:
+        """Record that a node stores a deadline in a field."""
+        self._holders[held.maker, held.name, held.reader].add(node)
 
-
-def foreign_deadlines(part: Any) -> frozenset[Deadline]:
-    """Return the deadlines in a node, a link or the value of a variable, except those that the node has made."""
-    found = deadlines_in(part.content() if isinstance(part, Link) else part)
-    return frozenset(one for one in found if one.maker != part.id) if isinstance(part, Node) else found
-
-
-def with_open_deadlines[N: Node](node: N, foreign: Iterable[Deadline]) -> N:
-    """Return a node that holds its own among the ``foreign_deadlines`` of the whole world."""
-    own = frozenset(one for one in foreign if one.maker == node.id)
-    return node if own == node.open_deadlines else with_fields(node, {"open_deadlines": own})
-
-
-def with_slots(before: Node, step: Step, writes: tuple[Any, ...]) -> tuple[Step, tuple[Any, ...]]:
-    """Return a step and its writes, in which each new deadline has the lowest free slot."""
-    parts = step.state, step.sends, writes
-    for new in sorted((one for one in deadlines_in(parts) if not one.slot), key=order_key):
-        free = next(one for one in _slots(new, before.id) if one not in deadlines_in(before))
-        parts = _replaced(parts, new, free)
-    state, sends, writes = parts
-    state = with_fields(
-        state, {"open_deadlines": before.open_deadlines}
-    )  # a handler may build its state anew
-    return evolve(step, state=state, sends=sends), writes
-
-
-def _slots(new: Deadline, maker: NodeId) -> Iterator[Deadline]:
-    yield from (evolve(new, maker=maker, slot=slot) for slot in range(1, MAX_SLOTS + 1))
-    raise ModelError(
-        f"more than {MAX_SLOTS} deadlines '{new.name}' of {maker} are held at once. Limit how often the node makes "
-        "one, by a timer or by a counter."
-    )
+    def by_deadline(self) -> list[tuple[Deadline, list[NodeId]]]:
+        """Return each deadline that was read, without its slot, and its readers."""
+        found = []
+        for key, readers in sorted(self._readers.items()):
+            maker, name, reader = key
+            nodes = readers | self._holders[key] if None in readers else readers
+            found.append((Deadline(name, maker, reader), sorted(filter(None, nodes))))
+        return found

@@ -4,15 +4,13 @@ A pause may also begin within a step. The step then has its effect on the node a
 messages leave only when the pause ends. Until then, the calls of a process are those that the network knows about.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from attrs import evolve, frozen
 
 from .copying import with_fields
 from .message import Call, Envelope, NodeId
-from .node import Node, Process
+from .node import Node, Process, with_time_state
 from .semantics.handler_outcome import HandlerOutcome
 
 Envelopes = tuple[Envelope, ...]
@@ -29,7 +27,9 @@ class Pause:
 
 def resumed[N: Node](node: N) -> N:
     """Return a node as it is after its pause, if it has one."""
-    return with_fields(node, {**dict(node.open_pause.calls), "open_pause": None}) if node.open_pause else node
+    if not node.open_pause:
+        return node
+    return with_time_state(with_fields(node, dict(node.open_pause.calls)), node.open_deadlines, None)
 
 
 def paused_variants(
@@ -38,14 +38,16 @@ def paused_variants(
     """Yield a step with a pause at each split of its messages. ``seen`` is the state in which its handler ran."""
     after = outcome.state
     for sent, held in splits:
-        fields: dict[str, object] = {"open_pause": Pause(held)}
+        state, pause = after, Pause(held)
         if isinstance(seen, Process) and isinstance(after, Process):
-            fields = {
-                "open_pause": Pause(held, (("caller", after.caller), ("calls", after.calls))),
-                "caller": None if any(one.call is Call.ANSWER for one in sent) else seen.caller,
-                "calls": seen.calls | {one.to for one in sent if one.call is Call.REQUEST},
-            }
-        action = evolve(outcome.action, sent=sent, held=held, paused=True)
+            pause = Pause(held, (("caller", after.caller), ("calls", after.calls)))
+            caller = None if any(one.call is Call.ANSWER for one in sent) else seen.caller
+            calls = seen.calls | {one.to for one in sent if one.call is Call.REQUEST}
+            state = with_fields(after, {"caller": caller, "calls": calls})
         yield evolve(
-            outcome, action=action, state=with_fields(after, fields), interrupted=(), only_resends=False
+            outcome,
+            action=evolve(outcome.action, sent=sent, held=held, paused=True),
+            state=with_time_state(state, after.open_deadlines, pause),
+            interrupted=(),
+            only_resends=False,
         )

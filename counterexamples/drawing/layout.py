@@ -22,7 +22,7 @@ from attrs import evolve, field, frozen
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.runs.folding import folds
 from everyway.counterexamples.runs.stopped import Stopped, dangling_messages, describe_fate, stopped_messages
-from everyway.counterexamples.trace import Bar, Fate, Tone, Trace, TraceMessage, TraceStep, cite
+from everyway.counterexamples.trace import Bar, Fate, Kind, Tone, Trace, TraceMessage, TraceStep, cite
 from everyway.counterexamples.values.parts import parts_of
 from everyway.counterexamples.wording.labels import describe_change
 from everyway.counterexamples.wording.metrics import (
@@ -132,6 +132,7 @@ class Segment(NamedTuple):
     """The rows in which it begins and ends; 0 is above the first."""
     tone: Tone
     is_up: bool
+    is_paused: bool = False
 
 
 class PartitionSide(NamedTuple):
@@ -437,6 +438,12 @@ def _shared_prefixes(labels: set[str]) -> dict[str, str]:
     return prefixes
 
 
+def _mark_text(step: TraceStep, trace: Trace) -> str:
+    if step.crashed:
+        return crash_label(step, trace)
+    return ", ".join(filter(None, [step.label, "paused"])) if step.paused else step.label
+
+
 def _marks(trace: Trace) -> list[Mark]:
     """Return a mark for each step of a node, and for initial states that are blamed, differ or are all there is."""
     blamed = trace.rings - trace.variable_rings
@@ -465,7 +472,7 @@ def _marks(trace: Trace) -> list[Mark]:
             _mark(
                 step.number,
                 step.node,
-                crash_label(step, trace) if step.crashed else step.label,
+                _mark_text(step, trace),
                 trace,
                 title,
                 is_crash=step.crashed,
@@ -584,14 +591,19 @@ def _columns(
 def _segments(trace: Trace, marks: Sequence[Mark]) -> Iterator[Segment]:
     last = len(trace.steps) + 1
     for lifeline in trace.lifelines:
-        first, tone, is_up = 0, trace.tones.get(trace.initial[lifeline.node], "idle"), True
-        for mark in marks:
-            if mark.node != lifeline.node or not mark.text or not mark.row:
+        segment = Segment(lifeline.node, 0, last, trace.tones.get(trace.initial[lifeline.node], "idle"), True)
+        for mark in (mark for mark in marks if mark.node == lifeline.node and mark.row):
+            step = trace.steps[mark.row - 1]
+            if not (mark.text or (segment.is_paused and step.kind is not Kind.EXPIRY)):
                 continue
-            yield Segment(lifeline.node, first, mark.row, tone, is_up)
-            first, is_up = mark.row, not mark.is_crash
-            tone = tone if mark.is_crash else mark.tone
-        yield Segment(lifeline.node, first, last, tone, is_up)
+            yield segment._replace(last=mark.row)
+            tone = mark.tone if mark.text and not (mark.is_crash or step.paused) else segment.tone
+            segment = segment._replace(
+                first=mark.row, tone=trace.tones.get(step.label, tone) if step.paused else tone
+            )
+            if step.kind is not Kind.EXPIRY:  # a deadline also passes while its maker is down or paused
+                segment = segment._replace(is_up=not mark.is_crash, is_paused=step.paused)
+        yield segment
 
 
 def _partition_sides(trace: Trace, nodes: Sequence[str]) -> Iterator[PartitionSide]:

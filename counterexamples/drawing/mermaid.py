@@ -174,6 +174,8 @@ class _Writer:
             yield f"[{step.mark or calm(step.label, self.ids)}]"
         if step.crashed:
             yield "✗ down"
+        if step.paused:
+            yield "paused"
         yield step.source
         yield from map(str, step.deciding)
         if step.number in self.notes:

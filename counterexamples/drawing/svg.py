@@ -323,6 +323,8 @@ class _Painter:
             colour, more = theme.tones[one.tone].edge, ' opacity=".5"'
             if not one.is_up:
                 colour, more = theme.soft, ' stroke-dasharray="1 7" stroke-linecap="round"'
+            elif one.is_paused:
+                colour, more = theme.tones["stop"].edge, ' stroke-dasharray="7 5"'
             self.canvas.line(x, top, x, bottom, colour, 3, more)
 
     # Messages.

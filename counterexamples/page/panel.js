@@ -14,7 +14,7 @@ function changesOf(step) {
   data.locals.forEach(({ fields }, at) => {
     const then = localOf(step.before, at).values, now = localOf(step.after, at).values
     const wasUp = step.before.up[at], isUp = step.after.up[at]
-    if (names.length && wasUp !== isUp) found.push([names[at], '', wasUp === '1' ? 'up' : 'down', isUp === '1' ? 'up' : 'down'])
+    if (names.length && wasUp !== isUp) found.push([names[at], '', STATUS[wasUp], STATUS[isUp]])
     fields.forEach((field, column) => then[column] !== now[column] && found.push([names[at] ?? 'shared', field, then[column], now[column]]))
   })
   return found
@@ -220,9 +220,9 @@ function tableOf(here, step) {
     const alike = data.locals.filter((_, other) => data.nodes[other]?.role === data.nodes[at]?.role)
     const now = localOf(here, at).values, then = step ? localOf(step.before, at).values : now
     const varied = fields.map((field, column) => [field, column]).filter(([field]) => alike.some((local) => varies(local, field)))
-    const isDown = names.length && here.up[at] === '0'
+    const isStopped = names.length && here.up[at] !== '1'
     return [
-      names.length > 0 && varied.length > 0 && el('tr', {}, el('th', { colspan: 2, scope: 'rowgroup' }, names[at] ?? 'shared', isDown && el('span', { class: 'tag' }, 'down'))),
+      names.length > 0 && varied.length > 0 && el('tr', {}, el('th', { colspan: 2, scope: 'rowgroup' }, names[at] ?? 'shared', isStopped && el('span', { class: 'tag' }, STATUS[here.up[at]]))),
       varied.map(([field, column]) => el('tr', {},
         el('td', { class: 'field' }, field), el('td', {}, now[column] !== then[column] ? el('mark', {}, now[column]) : now[column]))),
     ]

@@ -193,7 +193,7 @@ function barsOf(grid) {
   ])
 }
 
-/** Lifelines have the colour of the node's state; they are dotted while it is down. */
+/** Lifelines have the colour of the node's state; they are dotted while it is down, and dashed while it is paused. */
 function lifelinesOf(visited, steps, grid) {
   const found = []
   for (let node = 0; node < names.length; node++) {
@@ -201,7 +201,7 @@ function lifelinesOf(visited, steps, grid) {
     const add = (last, isEnd) => {
       const state = visited[since], isUp = state.up[node] === '1'
       found.push(el('line', {
-        class: isUp ? 'life' : 'life down', x1: grid.x(node), x2: grid.x(node), y1: since ? grid.y(since) : 2,
+        class: `life ${STATUS[state.up[node]]}`, x1: grid.x(node), x2: grid.x(node), y1: since ? grid.y(since) : 2,
         y2: isEnd ? grid.bottom : grid.y(last), stroke: isUp ? `var(--${localOf(state, node).tone}-edge)` : undefined,
       }))
       since = last

@@ -15,7 +15,7 @@ function markRoles(here, step) {
   const phaseIn = (state, node) => localOf(state, place[node]).phase
   data.roles?.machines.forEach(({ nodes }, at) => {
     const picture = $('roles').querySelectorAll('svg')[at]
-    const occupied = nodes.filter((node) => here.up[place[node]] === '1').map((node) => phaseIn(here, node))
+    const occupied = nodes.filter((node) => here.up[place[node]] !== '0').map((node) => phaseIn(here, node))
     for (const box of picture.querySelectorAll('[data-state]')) box.classList.toggle('current', occupied.includes(box.dataset.state))
     const lines = [...picture.querySelectorAll('[data-event]')]
     const possible = lines.filter(({ dataset }) => nodes.includes(step?.node) && dataset.event === step.event && dataset.source === phaseIn(step.before, step.node))

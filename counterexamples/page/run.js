@@ -21,6 +21,9 @@ let isOwn = false
 /** The number of the selected step, which may be in the continuation; 0 is the initial state. */
 let position = 0
 
+/** The words for the digits of a state's `up`. */
+const STATUS = ['down', 'up', 'paused']
+
 const promise = () => data.tabs[tab]
 
 /** Return the length of the shortest path from a state to a violation, or NEVER, or UNKNOWN. At a goal: REACHED. */
@@ -57,7 +60,8 @@ function currentRun() {
     const [action, target, breaks] = here.next[edge]
     const after = stateOf(target)
     if (breaks?.includes(tab)) after.distance = 0
-    steps.push({ ...actionOf(action), ...(story && { story }), number: steps.length + 1, before: here, after })
+    const writes = !isOffTrace() && promise().datedChanges?.[steps.length]
+    steps.push({ ...actionOf(action), ...(story && { story }), ...(writes && { writes }), number: steps.length + 1, before: here, after })
     visited.push(after)
     here = after
   }

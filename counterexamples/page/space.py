@@ -23,6 +23,7 @@ from everyway.counterexamples.wording.labels import describe_changes, message_la
 from everyway.counterexamples.wording.sentences import calm, told
 from everyway.language.action import EFFECTS, Action, is_fault
 from everyway.language.boundary import boundary_of
+from everyway.language.node import Node, as_declared
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 
@@ -149,7 +150,7 @@ class Space:
     def rows(self, numbers: Iterable[int], *, with_steps: bool = True) -> list[list[Any]]:
         """Return a row for each state.
 
-        Its columns are the local states, which nodes are up, the messages in flight, the distances, the sides of a
+        Its columns are the local states, the status of each node, the messages in flight, the distances, the sides of a
         partition, the steps (0 if it is not expanded), the reasons for violations, and the messages that are cut off.
         """
         numbers = list(numbers)
@@ -169,7 +170,7 @@ class Space:
         messages = list(state.in_flight()) if is_world else []
         return [
             [self.locals[place](one) for place, one in enumerate(places)],
-            "".join("1" if up else "0" for up in state.up) if is_world else "1",
+            "".join(_status(state, node) for node in state) if is_world else "1",
             [self._message(envelope) for envelope in messages],
             self.distances(distance),
             "|".join(" ".join(side) for side in state.sides) if is_world else "",
@@ -254,11 +255,17 @@ class Space:
         )
 
 
+def _status(world: World, node: Node) -> str:
+    """Return "1" for a node that runs, "0" for one that is down, and "2" for one that is paused."""
+    return "2" if node.open_pause else str(int(world.is_up(node)))
+
+
 def _local_states(state: Any) -> list[Any]:
     """Return the nodes of a world and the tuple of its variables, if it has any. Any other state is a single part."""
     if not isinstance(state, World):
         return [state]
-    return [*state.states, state.cells] if state.cells else list(state.states)
+    nodes = list(map(as_declared, state.states))
+    return [*nodes, state.cells] if state.cells else nodes
 
 
 def _excess_chars(local_state: Any) -> int:

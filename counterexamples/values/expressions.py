@@ -11,6 +11,7 @@ from typing import Any
 
 import attrs
 
+from everyway.language.deadlines import Deadline, label_of
 from everyway.language.message import Message
 from everyway.language.node import Node
 from everyway.language.shared import State
@@ -81,6 +82,8 @@ def format_in_full(value: Any, *, quotes_literals: bool = False) -> str:
         return shown(value) or "''"
     if isinstance(value, Node):
         return value.id
+    if isinstance(value, Deadline):
+        return label_of(value)
     format_item = partial(format_in_full, quotes_literals=True) if quotes_literals else format_in_full
     if isinstance(value, Mapping):
         return f"{{{', '.join(f'{format_item(key)}: {format_item(item)}' for key, item in value.items())}}}"

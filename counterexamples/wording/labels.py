@@ -20,7 +20,7 @@ from everyway.counterexamples.trace import Trace, TraceStep
 from everyway.counterexamples.values.expressions import abridge, format_pair, format_value, inherits_str
 from everyway.counterexamples.values.parts import Location, values_of
 from everyway.inspection.ownership import namespace_of
-from everyway.language.action import Action
+from everyway.language.action import Action, Kind
 from everyway.language.message import Envelope, Message
 from everyway.language.node import Node, is_managed_field, survives
 from everyway.language.semantics.updates import as_seen_in
@@ -57,7 +57,7 @@ def message_label(message: Any) -> str:
 
 
 def with_labels(action: Action) -> Action:
-    """Return a copy of an action for display, in which each message is replaced by its label."""
+    """Return a copy of an action for display, in which each message and deadline is replaced by its label."""
 
     def labelled(envelope: Envelope) -> Envelope:
         return evolve(envelope, message=message_label(envelope.message))
@@ -67,6 +67,8 @@ def with_labels(action: Action) -> Action:
         envelope=action.envelope and labelled(action.envelope),
         sent=tuple(map(labelled, action.sent)),
         unsent=tuple(map(labelled, action.unsent)),
+        held=tuple(map(labelled, action.held)),
+        deadline=action.deadline and format_value(action.deadline),
     )
 
 
@@ -176,6 +178,9 @@ def repeats_label(step: TraceStep) -> bool:
 def _changed_fields(action: Any, before: Any, after: Any) -> Iterator[tuple[Location, Any, Any]]:
     node = ""
     if isinstance(before, World):
+        if action.kind is Kind.EXPIRY:
+            yield from _passed_fields(action, before, after)
+            return
         if action.node is None or _label_suffices(before[action.node]):
             return
         node = action.node
@@ -184,6 +189,14 @@ def _changed_fields(action: Any, before: Any, after: Any) -> Iterator[tuple[Loca
     for location, new in values_of(after, node).items():
         if old.get(location) != new:
             yield location, old.get(location), new
+
+
+def _passed_fields(expiry: Action, before: World, after: World) -> Iterator[tuple[Location, Any, Any]]:
+    """Yield the fields and variables in which a deadline passes. Those of other nodes have the node's name."""
+    old = values_of(before)
+    for (node, name), new in values_of(after).items():
+        if old[node, name] != new:
+            yield (node, name if node in ("", expiry.node) else f"{node}.{name}"), old[node, name], new
 
 
 def _label_suffices(node: Node) -> bool:

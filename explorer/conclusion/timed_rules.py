@@ -23,7 +23,5 @@ def timed_rules(check: Check, fault_kinds: Collection[str]) -> Iterator[Finding]
         yield assumption("ideal-time", f"{enumerated(list(ideal.values()))} (see {', '.join(ideal)})")
     if "pauses" not in fault_kinds:
         yield assumption("no-pauses")
-    if check.system.nodes_with_deadlines:
-        yield assumption("one-clock")
     if "restarts" in fault_kinds or "wipes" in fault_kinds:
         yield assumption("deadlines-renewed")

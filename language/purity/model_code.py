@@ -54,6 +54,7 @@ from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated, truncate
 
 from .asserts import refuse_skipped_asserts
+from .deadline_identity import refuse_identity_tests
 from .determinism import SetOrder, instrumented_code, using_order
 from .dropped_steps import check_methods
 
@@ -121,6 +122,8 @@ class ModelCode:
         for root in roots:
             self._add_root(root)
         self._record_variables()
+        for function in self.functions:
+            refuse_identity_tests(function)
         for root in roots if self.functions else ():
             if isinstance(root, type) and issubclass(root, Node):
                 check_methods(root, self.functions)
