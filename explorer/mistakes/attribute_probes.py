@@ -11,7 +11,7 @@ from everyway.invariants.machinery.attribute_fields import is_constant
 from everyway.invariants.machinery.needs import Attribute, Need, Probe, has_attribute, vacuous_if
 from everyway.invariants.machinery.property import every_step, never
 from everyway.language.action import Action
-from everyway.language.node import Node
+from everyway.language.node import Node, as_declared
 from everyway.language.transition_system import TransitionSystem, initial_nodes
 from everyway.language.world import World
 
@@ -46,7 +46,7 @@ def _never_changes(attribute: Attribute, kind: type[Node], places: str) -> Probe
     """Return the probe that no step changes an attribute on the nodes of a class."""
 
     def is_unchanged(before: World, action: Action, after: World) -> bool:
-        if action.node is None or type(before[action.node]) is not kind:
+        if action.node is None or type(as_declared(before[action.node])) is not kind:
             return True
         return bool(attribute.of(before[action.node]) == attribute.of(after[action.node]))
 

@@ -50,6 +50,9 @@ def borders(
 ) -> Iterator[Sides]:
     """Yield both sides of each piece of the border."""
     for one in dict.fromkeys(one for cell in region.kept for one in sorted(cell, key=lambda each: each.row)):
+        if region.checked_border is not None:
+            yield Sides(one, *region.checked_border, (Outcome.VIOLATED, Outcome.HOLDS))
+            continue
         # Time bounds are closed, so the border belongs to the side on which a run exists: a counterexample, or a
         # witness for a "possible" property.
         on, beside = (region.broken, region.kept) if one.is_strict else (region.kept, region.broken)

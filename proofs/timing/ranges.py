@@ -6,15 +6,16 @@ from fractions import Fraction
 
 from attrs import define, evolve, field
 
-from everyway.explorer import Limits, Outcome
+from everyway.explorer import Limits, Outcome, Verdict
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.more_copies import Searches
 from everyway.explorer.engine import Allowance
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.invariants.machinery.property import Property
-from everyway.language.finding import Finding
+from everyway.language.finding import Finding, reason_for_missing_runs
 from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.system import System
+from everyway.language.time.skew import SKEW_NOT_CHECKED
 from everyway.language.time.timing import Bounds, Rule, Timing, with_timing
 from everyway.support.duration import Interval
 
@@ -40,12 +41,16 @@ class RangeChecks:
     copies: int = 1
     """The largest bound on the copies of a message that a check has needed for a violation."""
 
-    def doubt_under(self, timing: Timing) -> str:
-        """Return why a check does not pass; empty if it does. Each fault whose length is unknown ends in any case."""
-        with_repairs = with_timing(
-            self.system, self.parameters.timing([Fraction(1)] * len(self.parameters.names))
+    @property
+    def with_repairs(self) -> System:
+        """The system, in which each fault whose length is unknown ends in any case."""
+        return with_timing(self.system, self.parameters.timing([Fraction(1)] * len(self.parameters.names)))
+
+    def verdict_under(self, timing: Timing) -> Verdict:
+        """Return the verdict of a single check. A pass that lacks some runs is undecided."""
+        check = Check(
+            self.with_repairs, (self.prop,), timing=timing, limits=self.limits, stop_when_decided=True
         )
-        check = Check(with_repairs, (self.prop,), timing=timing, limits=self.limits, stop_when_decided=True)
         searches = Searches(check, PORTFOLIO, Allowance(MAX_WORK), may_repeat=True)
         searches.try_more_copies(None)
         decision = searches.decision
@@ -54,9 +59,22 @@ class RangeChecks:
         if verdict.outcome is Outcome.VIOLATED:
             self.copies = max(self.copies, searches.check.system.copy_bound)
         if verdict.outcome is not Outcome.HOLDS:
-            return verdict.why or "a single check finds a violation"
-        self.findings |= decision.applied_rules
-        return ""
+            return verdict
+        # The range of an unknown deadline stands for its constant values, which have no skew.
+        rules = {
+            one
+            for one in decision.applied_rules
+            if not (self.parameters.waits and one.code == SKEW_NOT_CHECKED)
+        }
+        if why := reason_for_missing_runs(rules):
+            return Verdict(self.prop, Outcome.UNKNOWN, why=why)
+        self.findings |= rules
+        return verdict
+
+    def doubt_under(self, timing: Timing) -> str:
+        """Return why a check does not pass; empty if it does."""
+        verdict = self.verdict_under(timing)
+        return "" if verdict.outcome is Outcome.HOLDS else verdict.why or "a single check finds a violation"
 
     def timing_of(self, piece: Piece) -> Timing:
         """Return the timing in which the only unknown may be anywhere in an interval."""
