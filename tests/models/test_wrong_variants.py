@@ -51,6 +51,7 @@ OPTIONS = {
     "lease-lock": {
         "forget-on-crash": "--crashes 1:L --restarts 1 -p no-stale-write",
         "no-lease": "--crashes 1:client -p everybody-ends",
+        "timed-no-fencing": "--pauses 1 -p no-stale-write",
     },
     "multi-paxos": {
         "reuse-own": f"--acceptors 2 {NO_FAULTS}",
