@@ -78,6 +78,7 @@ PICTURES = {
     "3pc-late-no": (
         "check 3pc --variant textbook --crashes 0 -p agreement --delay 1..10ms --timeout-of participant=29ms"
     ),
+    "lease-pause": "check lease-lock --variant timed-no-fencing --pauses 1 -p no-stale-write",
     "proof-adopt-any": "prove paxos --variant adopt-any",
     "row": "check backend.py:Row --max-states 1000",
     "cron": "check backend.py:Cron --max-states 1000",

@@ -88,10 +88,12 @@ class Deadline(_WithNotes):
 
     __lt__ = __le__ = __gt__ = __ge__ = __add__ = __radd__ = __sub__ = __rsub__ = _refuse
 
-    def __repr__(self) -> str:
+    def __str__(self) -> str:
         if not self.name:
             return "passed"
         return f"{self.name} of {self.maker}" + (f" for {self.reader}" if self.reader else "")
+
+    __repr__ = __str__
 
 
 PASSED = Deadline()

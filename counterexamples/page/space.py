@@ -24,6 +24,8 @@ from everyway.counterexamples.wording.sentences import calm, told
 from everyway.language.action import EFFECTS, Action, is_fault
 from everyway.language.boundary import boundary_of
 from everyway.language.node import Node, as_declared
+from everyway.language.semantics.deadline_slots import with_deadlines
+from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 
@@ -96,6 +98,10 @@ class Space:
     def add(self, state: Any) -> int:
         """Return the index of a state, adding it if it is new."""
         if state not in self._number:
+            if isinstance(self._system, System) and self._system.nodes_with_deadlines:
+                # Equal states occur at different times, so the labels of one run's deadlines would mislead.
+                states, cells = with_deadlines((state.states, state.cells), attrs.evolve)
+                state = attrs.evolve(state, states=states, cells=cells)
             self._number[state] = len(self.states)
             self.states.append(state)
         return self._number[state]

@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 import pytest
 from testkit import doubtful_code as code
+from testkit import handover, hidden_runs, outage_designs
 from testkit import hidden_bugs as bugs
-from testkit import hidden_runs, outage_designs
 from testkit import withheld_passes as withheld
 from testkit.automata import REPLY, Automata, Automaton, awaiting
 from testkit.finding_codes import EVERYWHERE, finding_codes
@@ -403,6 +403,12 @@ ROWS = {
         partial(check, outage_designs.Heartbeats()), NAMED_FAULT, timing=Timing("0..4s")
     ),
     "no-pauses": with_option(partial(check, outage_designs.Heartbeats()), NAMED_FAULT, timeouts="early"),
+    "one-clock": Row(
+        partial(check, handover.Handover("10s", is_shared=True)),
+        NAMED_FAULT,
+        partial(check, handover.Handover("9..11s", is_shared=False)),
+    ),
+    "skew-not-checked": Row(partial(check, handover.Handover("9..11s", is_shared=True))),
     "deadlines-renewed": Row(
         partial(check, HEARTBEATS, always(lambda world: len(world.in_flight()) < 9), crashes=1, restarts=1),
         "it is a rule of the semantics that a restart starts the timers of its node",

@@ -71,3 +71,10 @@ def test_symmetry_keeps_the_counterexample_length():
     (asymmetry,) = check(model, [no_stale_write], symmetry=False).verdicts
     (renamed,) = check(model, [no_stale_write], symmetry=True).verdicts
     assert asymmetry.length == renamed.length
+
+
+@pytest.mark.slow
+def test_a_stored_deadline_protects_no_write_across_a_pause_but_a_token_does():
+    assert length(VARIANTS["timed-no-fencing"]()) is None
+    assert length(VARIANTS["timed-no-fencing"](), pauses="1:client") == 13
+    assert length(VARIANTS["timed"](), pauses="1:client") is None

@@ -43,7 +43,9 @@ from everyway.language.faults import FAULTS
 from everyway.proofs.api import ProofOutcome, prove_protocol
 from everyway.proofs.reports.protocol_proof import theorem
 
-every_fault = pytest.mark.parametrize("kind", FAULTS)
+UNTIMED_FAULTS = [kind for kind in FAULTS if kind != "pauses"]
+"""Pauses need durations; ``explorer/engines/timed/test_pauses.py`` tests them."""
+every_fault = pytest.mark.parametrize("kind", UNTIMED_FAULTS)
 REPAIRED = {"restarts": {"crashes": 1}, "heals": {"partitions": 1}}
 
 
@@ -130,7 +132,7 @@ def worker_states(kind):
 
 def promises(kind):
     """Return a promise for each state of the workers that some fault reaches, and the names of the violated ones."""
-    states = sorted({state for other in FAULTS for state in worker_states(other)})
+    states = sorted({state for other in UNTIMED_FAULTS for state in worker_states(other)})
     unreached = [
         never(lambda world, state=state: repr(workers(world)) == state, name=state) for state in states
     ]

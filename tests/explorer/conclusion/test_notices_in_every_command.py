@@ -116,6 +116,7 @@ TESTED_ELSEWHERE = {
     "goal-needs-duplicate": "only the automatic search adds duplicates by itself",
     "fault-not-tried": "it is about the options: designs/test_hidden_runs.py",
     "workers-unknown": "it needs calls: designs/test_withheld_passes.py",
+    "skew-not-checked": "it needs deadlines: engines/timed/test_deadline_values.py",
     "crashes-not-tried": "only the automatic search adds crashes by itself",
     "bound-lowered": "only the automatic search chooses a bound",
     "check-failed": "only the automatic search goes on after an error",
