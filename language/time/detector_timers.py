@@ -8,6 +8,7 @@ from itertools import product
 
 from everyway.language.action import Action
 from everyway.language.message import NodeId
+from everyway.language.pauses import resumed
 from everyway.language.semantics.behaviour import query
 from everyway.language.system import System
 from everyway.language.world import Timer, World
@@ -42,9 +43,10 @@ class DetectorTimers:
     def _silent_together(self, node: NodeId, peer: NodeId) -> Hashable:
         """Return a key such that pairs with equal keys, if they are silent, have been so since the same step."""
         system = self._system
-        if not system.suspects_in_outages:
+        if not system.has_outages:
             return peer
-        may_stop = bool(system.faults.crashes) and system.may_strike("crashes", peer)
+        may_crash = bool(system.faults.crashes) and system.may_strike("crashes", peer)
+        may_stop = may_crash or peer in system.pausing
         return (node, peer) if may_stop or system.faults.cuts else None  # there is one partition at a time
 
     def silence_before(self, action: Action) -> SilenceTimer | None:
@@ -65,9 +67,9 @@ class DetectorTimers:
         suspect = partial(self._system.behaviour.on_suspicion, is_false=False)
         for node, peer in product(filter(world.is_up, self._watchers), world.roster.names):
             if peer != node and self._is_silent(world, node, peer):
-                for outcome in query(world, suspect, world[node], peer):
+                for outcome in query(world, suspect, resumed(world[node]), peer):
                     if (node, outcome.action.handler) in self._system.timed_detectors:
                         yield Timer(node, outcome.action.handler, peer)
 
     def _is_silent(self, world: World, node: NodeId, peer: NodeId) -> bool:
-        return not world.is_up(peer) or (self._system.suspects_in_outages and not world.can_reach(peer, node))
+        return not (world.is_up(peer) and world.can_reach(peer, node)) or bool(world[peer].open_pause)

@@ -1,7 +1,7 @@
 """Failure detectors with a duration: ``@suspect(after="4..5s")``.
 
-A peer is *silent* for a node while it is down, or while an outage keeps the node from hearing it. Real detectors differ
-in when they begin to count, so each bound has its own timer, and together they allow both kinds:
+A peer is *silent* for a node while it is down or paused, or while an outage keeps the node from hearing it. Real
+detectors differ in when they begin to count, so each bound has its own timer, and together they allow both kinds:
 
 - The minimum counts from when the peer fell silent (``SilenceTimer``). A detector that watches all peers at all times
   may therefore report one as soon as the handler accepts the report.

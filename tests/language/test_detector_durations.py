@@ -104,6 +104,18 @@ def test_the_minimum_counts_from_the_silence_and_the_maximum_from_when_the_handl
     assert verdict_of(LateWatcher(), in_time, crashes="1:P").worst_case.seconds == 15
 
 
+@pytest.mark.parametrize(("length", "outcome"), [("3.9s", Outcome.HOLDS), ("4s", Outcome.VIOLATED)])
+def test_a_paused_peer_is_suspected_after_the_minimum(length, outcome):
+    timing = Timing("0s", lasting={"pauses": length})
+    assert verdict_of(Watcher(), noticed, pauses="2:P", timing=timing).outcome is outcome
+
+
+def test_a_paused_detector_reports_when_it_resumes():
+    timing = Timing("0s", lasting={"pauses": "7s"})
+    verdict = verdict_of(Watcher(), in_time, crashes="1:P", pauses="1:W", timing=timing)
+    assert verdict.worst_case.seconds == 5 + 7
+
+
 def test_a_false_suspicion_of_the_budget_needs_no_time():
     assert verdict_of(Watcher(), noticed, suspicions=1).times[-1] == 0
 

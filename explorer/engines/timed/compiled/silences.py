@@ -1,4 +1,4 @@
-"""What the timers of failure detectors depend on besides their own node: which peers are down or cut off."""
+"""What the timers of failure detectors depend on besides their own node: which peers are down, paused or cut off."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from .world_steps import ByMove
 
 
 class Silences:
-    """Numbers the rows by the nodes that are down and the links that are broken, for ``TimerChanges``."""
+    """Numbers the rows by the nodes that are down or paused and the links that are broken, for ``TimerChanges``."""
 
     def __init__(self, tables: ProtocolTables) -> None:
         self._model, self._nodes = tables.model, tables.nodes
         self._links = [part for part in (tables.partition, tables.cut_links) if part is not None]
-        self._is_up = {part: GrowingArray(np.int64) for part in self._nodes}
-        """For the part of each node, whether it is up in each of its values."""
+        self._is_running = {part: GrowingArray(np.int64) for part in self._nodes}
+        """For the part of each node, whether it is up and not paused in each of its values."""
         self._silences = RowSet(len(self._nodes) + len(self._links))
         self._contexts = RowSet(2)
         self._is_suspicion = ByMove(self._model, lambda action: action.kind is Kind.SUSPICION)
@@ -44,7 +44,8 @@ class Silences:
 
     def _numbers(self, rows: Rows) -> Numbers:
         columns = [self._model.layout.column(rows, part) for part in self._links]
-        for part, is_up in self._is_up.items():
-            is_up.add([value.is_up for value in self._model.parts[part].values[is_up.count :]])
-            columns.append(is_up.read(self._model.layout.column(rows, part)))
+        for part, is_running in self._is_running.items():
+            new = self._model.parts[part].values[is_running.count :]
+            is_running.add([value.is_up and not value.state.open_pause for value in new])
+            columns.append(is_running.read(self._model.layout.column(rows, part)))
         return self._silences.add(np.column_stack(columns))[0]
