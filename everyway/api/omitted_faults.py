@@ -62,11 +62,12 @@ def with_single_faults(
         for name, why in reasons.items()
     )
     one_at_a_time = assumption("single-faults") if found.occurring else None
+    assumed = [one for one in report.assumptions if one.code != "no-pauses"]  # the further search knows that
     return evolve(
         report,
         check=evolve(check, omits_faults=False),
         verdicts=tuple(verdicts),
-        findings=tuple(dict.fromkeys(filter(None, [one_at_a_time, *report.assumptions, *found.findings]))),
+        findings=tuple(dict.fromkeys(filter(None, [one_at_a_time, *assumed, *found.findings]))),
         stopped_by=StopReason.INTERRUPT if found.is_interrupted else report.stopped_by,
         under_single_faults=found,
     )

@@ -12,6 +12,8 @@ from everyway.support.catalogue import library_name
 
 LAST_REVISION_TO_TRANSLATE = 15
 """The revision of release 0.17."""
+LAST_REVISION_WITHOUT_PAUSES = 16
+"""The revision of release 0.18, in which ``--pauses`` could only set a parameter of the model."""
 _REMOVED_ENGINES = ("plain", "tables")
 _REMOVED_LIBRARY_PARAMETERS = ("inquiries", "retries")
 _OPTIONS_THAT_SET_PARAMETERS = (
@@ -58,16 +60,16 @@ class StoredRequest:
 
 def current_words(request: StoredRequest) -> list[str]:
     """Return the arguments of ``everyway check`` that mean today what the stored ones meant when they were stored."""
+    named = {word.partition("=")[0] for option, word in pairwise(request.words) if option == "--param"}
+    own = {*request.parameters} - named
+    yielded = ["pauses"] if request.revision <= LAST_REVISION_WITHOUT_PAUSES and "pauses" in own else []
     if request.revision > LAST_REVISION_TO_TRANSLATE:
-        return list(request.words)
+        return _translate(request.words, (), yielded) if yielded else list(request.words)
     removed = ["threads"]
     if any(map(library_name, request.words)):
         removed += _REMOVED_LIBRARY_PARAMETERS
     removed = [name for name in removed if name not in request.parameters]
-    named = {word.partition("=")[0] for option, word in pairwise(request.words) if option == "--param"}
-    yielded = [
-        name for name in _OPTIONS_THAT_SET_PARAMETERS if name in request.parameters and name not in named
-    ]
+    yielded += [name for name in _OPTIONS_THAT_SET_PARAMETERS if name in own]
     return _translate(request.words, removed, yielded)
 
 

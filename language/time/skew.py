@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from everyway.inspection.places import member_place
 from everyway.language.finding import Basis, Finding, assumption
+from everyway.language.system import System
 from everyway.support.naming import enumerated
 
 from .timing import Bounds
@@ -15,9 +16,8 @@ from .timing import Bounds
 SKEW_NOT_CHECKED = "skew-not-checked"
 
 
-def skew_findings(bounds: Bounds) -> Iterator[Finding]:
-    """Yield the findings about the deadlines that handlers and promises have read so far."""
-    system = bounds.system
+def skew_findings(system: System, bounds: Bounds) -> Iterator[Finding]:
+    """Yield the findings about the deadlines that a system's handlers and promises have read so far."""
     if system.behaviour.deadline_readers is None:
         return
     for read, readers in system.behaviour.deadline_readers.by_deadline():
