@@ -8,6 +8,8 @@ Start with ``procedure.py``. Each module imports only those before it:
 - ``numbered_search.py``: the second search, if numbered traffic starves a timer.
 - ``overdue_search.py``: the second search, if the loop of a counterexample starves a timer.
 - ``procedure.py``: their order.
+- ``after_faults/``: an engine for progress under faults, which runs several checks.
+- ``metered_engines.py``: the engine for each method of the planner.
 """
 
 from .audited_search import AuditExtent

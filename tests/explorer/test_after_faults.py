@@ -301,6 +301,15 @@ def test_an_outage_that_need_not_end_is_refused(options, why):
     assert check(Heartbeats(), ["done"], **options).outcome is Outcome.VIOLATED
 
 
+def test_a_node_that_may_stay_down_is_refused():
+    class Permanent(Heartbeats):
+        may_stay_down = ("b",)
+
+    one = Check.of(Permanent(), ["done"], crashes=1, restarts=1)
+    assert AFTER_FAULTS.obstacle(one, one.properties[0]) == "a crashed node may stay down"
+    assert check(Permanent(), ["done"], crashes=1, restarts=1).outcome is Outcome.VIOLATED
+
+
 @pytest.mark.parametrize("guard", ["_sample_outages", "_check_outages"])
 def test_each_guard_finds_a_bug_behind_a_long_partition(guard, monkeypatch):
     monkeypatch.setattr(search.AfterFaultsSearch, guard, lambda _: None)

@@ -1,7 +1,6 @@
 """The conditions under which a promise holds if it holds from each drained state, as far as they are known early."""
 
 from everyway.explorer.check import Check
-from everyway.explorer.liveness.pending import Obligation
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import constraint_of, without_boundary
 from everyway.invariants.machinery.temporal import Both, Constant, Either, Formula, Release, Until
@@ -12,11 +11,12 @@ from everyway.language.network import Network
 from everyway.language.system import System
 from everyway.language.world import World
 
+lazy from everyway.explorer.engines.reduction.conditions import obstacle_for_system
+lazy from everyway.explorer.liveness.pending import Obligation
+
 
 def obstacle_for_check(check: Check) -> str:
     """Return why the runs of a system need not come to a listed state after their last fault; otherwise ""."""
-    from everyway.explorer.engines.reduction.conditions import obstacle_for_system
-
     system = check.system
     if not isinstance(system, System):
         return "the model has no messages"
@@ -40,7 +40,8 @@ def obstacle_for_promise(system: System, prop: Property) -> str:
     def may_rely_on(strength: Strength) -> bool:
         return prop.repairs and (strength is not Strength.NONE or prop.kind is not PropertyKind.TEMPORAL)
 
-    always_restarts = faults.restarts.count >= faults.crashes.count and not faults.restarts.only
+    are_all_allowed = faults.restarts.count >= faults.crashes.count and not faults.restarts.only
+    always_restarts = are_all_allowed and not system.optional_restarts
     always_heals = faults.heals is None
     if lemmas_of(prop) is None:
         return "the promise is not only about the end of a run"
