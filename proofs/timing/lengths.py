@@ -10,6 +10,7 @@ import math
 from bisect import bisect_left
 from collections.abc import Callable
 from fractions import Fraction
+from typing import cast
 
 from attrs import define, evolve
 
@@ -21,6 +22,7 @@ from everyway.language.system import System
 from everyway.language.time.clocks import Clocks
 from everyway.language.time.rules import DurationChange
 from everyway.language.time.timing import Bounds, Rule, Timing, with_timing
+from everyway.language.world import World
 from everyway.support.duration import Interval
 
 from .parameters import Parameters
@@ -107,7 +109,7 @@ class Bisection:
         assert verdict.times is not None
         timing, step = self.timing_at(length), self.step
         clocks = Clocks(with_timing(self._ranges.with_repairs, timing), timing)
-        spans = find_spans(clocks, [(visit.action, visit.state) for visit in verdict.path])
+        spans = find_spans(clocks, [(visit.action, cast(World, visit.state)) for visit in verdict.path])
 
         def is_feasible(steps: int) -> bool:
             keys = frozenset({("length", self._fault)})
