@@ -427,9 +427,9 @@ def test_a_loss_may_be_restricted_to_messages_senders_and_receivers(what, lost):
 
 def test_budgets_are_spent_one_by_one():
     system = market(crashes=2, losses=3)
-    assert start(system).left == (3, 0, 2, 0, 0, 0, 0, 0, 0, 0)
+    assert start(system).left == (3, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0)
     world = after(system, "A: tell", "the network loses order from A to B", "B crashes", "C crashes")
-    assert world.left == (2, 0, 0, 0, 0, 0, 0, 0, 0, 0)
+    assert world.left == (2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0)
     assert only(system, world, Kind.CRASH) == []
     assert system.spent(world) == ("crashes",)
 

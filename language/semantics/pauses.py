@@ -8,10 +8,11 @@ from collections.abc import Iterable, Iterator
 
 from attrs import evolve, frozen
 
-from .copying import with_fields
-from .message import Call, Envelope, NodeId
-from .node import Node, Process, with_time_state
-from .semantics.handler_outcome import HandlerOutcome
+from everyway.language.copying import with_fields
+from everyway.language.message import Call, Envelope, NodeId
+from everyway.language.node import Node, Process, with_time_state
+
+from .handler_outcome import HandlerOutcome
 
 Envelopes = tuple[Envelope, ...]
 
