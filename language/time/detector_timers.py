@@ -8,8 +8,8 @@ from itertools import product
 
 from everyway.language.action import Action
 from everyway.language.message import NodeId
-from everyway.language.pauses import resumed
 from everyway.language.semantics.behaviour import query
+from everyway.language.semantics.pauses import resumed
 from everyway.language.system import System
 from everyway.language.world import Timer, World
 

@@ -10,7 +10,6 @@ from everyway.language.faults import Timeouts
 from everyway.language.network import Network
 from everyway.language.system import System
 from everyway.language.world import World
-
 lazy from everyway.explorer.engines.reduction.conditions import obstacle_for_system
 lazy from everyway.explorer.liveness.pending import Obligation
 

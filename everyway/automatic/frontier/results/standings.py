@@ -214,7 +214,13 @@ def conclude_standings(
             doubts[prop.name] = open_doubts(evidence, prop.name)[config]
     goal_needs_more = any(standing.needs is not None for standing in standings)
     conclusion = conclude(
-        evidence.check, verdicts, findings, doubts=doubts, probe=probe, goal_needs_more=goal_needs_more
+        evidence.check,
+        verdicts,
+        findings,
+        doubts=doubts,
+        probe=probe,
+        goal_needs_more=goal_needs_more,
+        struck=evidence.coverage.struck,
     )
     concluded = []
     for standing, verdict in zip(standings, conclusion.verdicts, strict=True):
