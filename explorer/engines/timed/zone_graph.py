@@ -55,6 +55,14 @@ class ZoneGraph:
             in_any_phase = cast(Zone, self.limited(zone, phases))
             yield location, cast(Zone, self._staying(location, in_any_phase))
 
+    def any_values(self, location: Location) -> Zone:
+        """Return all values of the clocks that the invariant of a location allows."""
+        count = self.locations.clock_count(location)
+        zone = Zone.zero(count, None)
+        for clock in range(1, count + 1):
+            zone = zone.unbounded(clock)
+        return cast(Zone, self._staying(location, zone))
+
     def successors(self, location: Location, zone: Zone) -> list[tuple[Edge, Zone]]:
         """Return the edges that a zone enables, each with the zone after it."""
         found = []
