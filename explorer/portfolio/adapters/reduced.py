@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 MIN_OPERATIONS, OPERATIONS_PER_ALLOWED_STATE = 2_000_000, 5
 """The search gives up after this many operations, plus this many for each state of the limit on states."""
+MAX_REPEATS = 50
 
 
 class ReducedEngine(SearchEngine["ReducedSearch"]):
@@ -40,15 +41,18 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
             return "a strict check must know what never happens within the bound"
         return "" if prop is None else obstacle_for_property(prop)
 
-    def search(self, check: Check, allowance: Allowance) -> ReducedSearch:
-        """Search with the reductions. An error of the model only ends the search, as it may be unreachable."""
+    def _search_class(self) -> type[ReducedSearch]:
         from everyway.explorer.engines.reduction.search import ReducedSearch
 
+        return ReducedSearch
+
+    def search(self, check: Check, allowance: Allowance) -> ReducedSearch:
+        """Search with the reductions. An error of the model only ends the search, as it may be unreachable."""
         operations = allowance.max_work / prices.REDUCED_OPERATION
         if (max_states := check.limits.max_states) is not None:
             operations = min(operations, MIN_OPERATIONS + OPERATIONS_PER_ALLOWED_STATE * max_states)
         earlier_rules = set(check.system.applied_rules)
-        search = ReducedSearch(
+        search = self._search_class()(
             check.system,
             check.properties,
             limits=check.limits,
@@ -73,5 +77,5 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
 
 
 REDUCED = ReducedEngine()
-REDUCED_WITH_REPEAT_LIMIT = ReducedEngine(max_repeats=50)
+REDUCED_WITH_REPEAT_LIMIT = ReducedEngine(MAX_REPEATS)
 """Gives up early on duplicates that keep changing a node. A single check goes on, because a counter may have a cap."""
