@@ -88,6 +88,11 @@ def note_withheld(system: SystemDefinition) -> None:
     system.applied_rules.add(COPY_WITHHELD if system.merges_copies else copies_bounded(system.copy_bound))
 
 
+def forget_withheld(system: SystemDefinition) -> None:
+    """Undo ``note_withheld``."""
+    system.applied_rules.difference_update({COPY_WITHHELD, copies_bounded(system.copy_bound)})
+
+
 def has_bounded_rate(system: SystemDefinition, bounds: TimeBounds, action: Action) -> bool:
     """Return whether only timers with a minimal period can repeat a step."""
     if action.envelope is None:

@@ -15,8 +15,9 @@ from everyway.explorer.control import prices
 
 DEFAULT_WORK = 100.0
 """The budget of ``everyway check`` without ``--within``. Only the plan of a large model needs all of it."""
-BORDER_WORK = 5.0
-"""If timers have durations, this much more work is allowed after a bug, to find the border of losses."""
+BORDER_WORK, OTHER_ROWS_WORK = 0.4, 4.0
+"""If timers have durations, this much more work is allowed after a bug: the first for the border of losses, or the
+second as long as some promise is not broken. Each check over zones starts from nothing."""
 WORK_AFTER_BUG = 0.5
 """The work that is still spent after the first bug, on shorter counterexamples and on the other promises."""
 

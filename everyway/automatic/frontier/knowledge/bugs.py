@@ -8,6 +8,7 @@ from everyway.automatic.frontier.space.configurations import (
     Configuration,
 )
 from everyway.automatic.frontier.space.inference import is_about_dead_nodes
+from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.faults import OUTAGES
@@ -83,6 +84,14 @@ def has_confirmed_bug(evidence: Evidence, *, are_faults_tried: bool) -> bool:
         not evidence.space.is_lowered(config)
         and (are_faults_tried or evidence.properties[name].kind is not PropertyKind.POSSIBLE)
         for name, config in _bugs(evidence)
+    )
+
+
+def has_unbroken_promise(evidence: Evidence) -> bool:
+    """Return whether one of the user's promises, other than a goal, has no violation."""
+    return any(
+        not (is_implicit(prop) or prop.kind is PropertyKind.POSSIBLE or evidence.violations[name])
+        for name, prop in evidence.properties.items()
     )
 
 
