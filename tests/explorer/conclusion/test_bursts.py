@@ -42,6 +42,22 @@ def test_an_unfinished_search_with_two_copies_withholds_the_pass(monkeypatch, co
     assert (verdict.outcome, verdict.why) == (outcome, "" if copies else more_copies.TWO_COPIES_UNFINISHED)
 
 
+def test_an_analysis_that_is_cut_short_after_a_complete_search_withholds_the_pass(monkeypatch):
+    decide = more_copies.decide
+
+    def without_time_for_verdicts(prepared, *arguments, **options):
+        decision = decide(prepared, *arguments, **options)
+        if prepared.system.copies is None:
+            return decision
+        return decision.with_verdicts(
+            decision.search.undecided(one, "no time") for one in prepared.properties
+        )
+
+    monkeypatch.setattr(more_copies, "decide", without_time_for_verdicts)
+    [verdict] = check(Burst(4), partitions=1, losses=0, timing=lasting("9s")).verdicts
+    assert (verdict.outcome, verdict.why) == (Outcome.UNKNOWN, more_copies.TWO_COPIES_UNFINISHED)
+
+
 def test_the_search_with_two_copies_gets_more_work_after_a_larger_search(monkeypatch):
     monkeypatch.setattr(more_copies, "TIMED_WORK", 0)
     assert check(Burst(4), partitions=1, losses=0, timing=lasting("9s")).outcome is Outcome.HOLDS
