@@ -15,11 +15,12 @@ from everyway.explorer.control import prices
 
 DEFAULT_WORK = 100.0
 """The budget of ``everyway check`` without ``--within``. Only the plan of a large model needs all of it."""
-BORDER_WORK, OTHER_ROWS_WORK = 0.4, 4.0
-"""If timers have durations, this much more work is allowed after a bug: the first for the border of losses, or the
-second as long as some promise is not broken. Each check over zones starts from nothing."""
 WORK_AFTER_BUG = 0.5
 """The work that is still spent after the first bug, on shorter counterexamples and on the other promises."""
+TIMED_WORK_AFTER_BUG, MAX_TIMED_WORK_AFTER_BUG = 0.4, 4.0
+"""If timers have durations, each check starts from nothing. So the second is added while some promise is not broken.
+Otherwise the border of losses gets the first, or what the bug took beyond ``QUICK_BUG_WORK``, up to the second."""
+QUICK_BUG_WORK = 1.0
 
 
 MAX_SECONDS = 600.0
