@@ -16,7 +16,7 @@ from typing import Any
 from attrs import evolve
 
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.engines.reduction.conditions import obstacle_for_system
+from everyway.explorer.engines.reduction.conditions import SOUND_FAULTS, obstacle_for_system
 from everyway.explorer.engines.reduction.search import ReducedSearch
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -43,6 +43,8 @@ def without_clocks(system: System) -> System:
 
 def obstacle_to_dropping_clocks(system: System) -> str:
     """Return why a search without clocks may miss a state of a system with durations; empty if it misses none."""
+    if system.faults.other_than(SOUND_FAULTS):
+        return "some fault may have another meaning without clocks"
     if system.roster.observers:
         return "an observer could tell a withheld copy from a duplicate, or it measures a deadline"
     if system.networks != {Network.BAG}:
@@ -56,12 +58,12 @@ class ClocklessSearch(ReducedSearch):
     """The reduced search of a system with durations. The arguments are those of ``ReducedSearch``."""
 
     def __init__(self, system: System, properties: Sequence[Property] = (), **options: Any) -> None:
-        super().__init__(without_clocks(system), properties, **options)
-        self._timed_system = system
+        self._refusal = obstacle_to_dropping_clocks(system)
+        super().__init__(system if self._refusal else without_clocks(system), properties, **options)
 
     def _search(self) -> None:
-        if obstacle := obstacle_to_dropping_clocks(self._timed_system):
-            self.obstacle, self.stopped_by = obstacle, StopReason.NOT_REDUCIBLE
+        if self._refusal:
+            self.obstacle, self.stopped_by = self._refusal, StopReason.NOT_REDUCIBLE
         else:
             super()._search()
 

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 MIN_OPERATIONS, OPERATIONS_PER_ALLOWED_STATE = 2_000_000, 5
 """The search gives up after this many operations, plus this many for each state of the limit on states."""
 MAX_REPEATS = 50
+"""A search that may give up does so once this many duplicates of one message in a row have each changed a node."""
 
 
 class ReducedEngine(SearchEngine["ReducedSearch"]):
