@@ -1,4 +1,4 @@
-"""The reduced search as an engine."""
+"""The reduced search as an engine, also for a system with durations."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from everyway.explorer.control import prices
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property
+from everyway.language.system import System
 
 from .reference import refutes_quickly
 
@@ -77,6 +78,27 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
         return search
 
 
+class ClocklessEngine(ReducedEngine):
+    """Proves the invariants that hold under any durations. It finds no violation."""
+
+    name = "the reduced search without clocks"
+
+    def obstacle(self, check: Check, prop: Property | None = None) -> str:
+        """Return why a pass without clocks may not apply."""
+        from everyway.explorer.engines.timed import clockless
+
+        assert isinstance(check.system, System)
+        if prop is not None and prop.kind not in clockless.PROVED_KINDS:
+            return clockless.NEEDS_CLOCKS
+        return clockless.obstacle_to_dropping_clocks(check.system)
+
+    def _search_class(self) -> type[ReducedSearch]:
+        from everyway.explorer.engines.timed.clockless import ClocklessSearch
+
+        return ClocklessSearch
+
+
+CLOCKLESS = ClocklessEngine(MAX_REPEATS)
 REDUCED = ReducedEngine()
 REDUCED_WITH_REPEAT_LIMIT = ReducedEngine(MAX_REPEATS)
 """Gives up early on duplicates that keep changing a node. A single check goes on, because a counter may have a cap."""

@@ -22,7 +22,7 @@ from everyway.explorer import Check
 from everyway.explorer.decide import decide
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.timed.search import TimedSearch
-from everyway.explorer.portfolio.adapters.zones import CLOCKLESS
+from everyway.explorer.portfolio.adapters.reduced import CLOCKLESS
 
 
 class Ping(Message): ...
