@@ -9,6 +9,8 @@ first value that has a side effect.
 
 from __future__ import annotations
 
+import gc
+import math
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -26,6 +28,7 @@ from everyway.counterexamples.trace import Remedy, Trace
 from everyway.explorer import Check, Outcome, Verdict
 from everyway.explorer.control import prices
 from everyway.explorer.control.interrupts import is_interrupted
+from everyway.explorer.control.memory import in_use
 from everyway.explorer.engine import Allowance
 from everyway.explorer.growth.probe import probe_growth
 from everyway.explorer.resolvers.promises import promised
@@ -44,6 +47,10 @@ from .follow_up import conclude_further, decide_unaudited, skipping_unfit_checks
 
 REMEDY_WORK, CHECK_WORK = 4.5, 3.0
 """The work of the search for one report, and the limit of each check, in units of about a second."""
+SIDE_EFFECT_WORK, MIN_SIDE_EFFECT_WORK = 3.0, 0.2
+"""The work that all checks for side effects share, and the limit of each after that."""
+REMEDY_MEMORY = 768 << 20
+"""The bytes by which the process may grow during all those checks."""
 MIN_CHECK_WORK, STEP_WORK = 0.03, 0.0005
 """What a check costs besides its search, and what each step of its counterexample adds."""
 MAX_STEPS = 1_000
@@ -129,8 +136,8 @@ class _RemedySearch:
     def __init__(self, check: Check, verdict: Verdict) -> None:
         self._check = check
         self._bounds, self.drift = check.time_bounds, check.time_bounds.timing.drift
-        self._work_left = REMEDY_WORK
-        self._allowance = Allowance(CHECK_WORK, is_one_of_many=True)
+        self._work_left, self._side_effect_work_left = REMEDY_WORK, SIDE_EFFECT_WORK
+        self._memory_before = in_use()
         self.spans = _spans_of(check, verdict)
         self._failures = cache(self._find_failures)
 
@@ -224,9 +231,7 @@ class _RemedySearch:
         decision = None
         with skipping_unfit_checks():  # the model need not work with other durations
             check = evolve(self._check, timing=changed(self._bounds.timing, change))
-            decision = decide_unaudited(
-                check, Allowance(min(self._work_left, CHECK_WORK), is_one_of_many=True)
-            )
+            decision = decide_unaudited(*self._limited(check, self._work_left))
         if decision is None:
             raise _UndecidedError
         [verdict] = decision.verdicts
@@ -238,6 +243,14 @@ class _RemedySearch:
             raise _UndecidedError
         return _spans_of(check, verdict) if verdict.outcome is Outcome.VIOLATED else None
 
+    def _limited(self, check: Check, work: float) -> tuple[Check, Allowance]:
+        """Return a check within the memory of this search, and its allowance."""
+        if in_use() > self._memory_before + REMEDY_MEMORY // 8:
+            gc.collect()  # the zones of the earlier checks are held by reference cycles
+        memory = min(self._check.limits.max_memory or math.inf, self._memory_before + REMEDY_MEMORY)
+        limited = evolve(check, limits=evolve(check.limits, max_memory=int(memory)))
+        return limited, Allowance(min(work, CHECK_WORK), is_one_of_many=True)
+
     def confirmed(self, candidate: _Candidate, change: DurationChange) -> Remedy | None:
         """Return a remedy, if a check with all safeguards passes. It names the other promises that it breaks.
 
@@ -246,7 +259,8 @@ class _RemedySearch:
         check = evolve(self._check, timing=changed(self._bounds.timing, change))
         if check.system.copy_bound > 1:  # the change may only raise the number of copies that the bug needs
             check = evolve(check, system=check.system.replace(copies=None))
-        decision, conclusion = conclude_further(check, self._allowance)
+        decision, conclusion = conclude_further(*self._limited(check, CHECK_WORK))
+        self._work_left -= prices.ZONE_TRANSITION * decision.operations
         if conclusion.verdicts[0].outcome is not Outcome.HOLDS:
             return None
         change = self._shortened(change)
@@ -298,9 +312,13 @@ class _RemedySearch:
         if not promises:
             return []
         check = Check.of(system, promises, timing=timing, deadlock=False, stop_when_decided=True)
+        decision = decide_unaudited(
+            *self._limited(check, max(self._side_effect_work_left, MIN_SIDE_EFFECT_WORK))
+        )
+        self._side_effect_work_left -= prices.ZONE_TRANSITION * decision.operations
         return [
             claim_of(one.property)
-            for one in decide_unaudited(check, self._allowance).verdicts
+            for one in decision.verdicts
             if one.outcome is Outcome.VIOLATED or one.undecided_by is UndecidedBy.RUN_BEYOND_BOUND
         ]
 

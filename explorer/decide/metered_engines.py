@@ -7,6 +7,7 @@ from everyway.explorer.control import prices
 from everyway.explorer.engine import Explored, SearchEngine
 from everyway.explorer.portfolio.adapters import decision_diagrams, reduced, zones
 from everyway.explorer.portfolio.methods import Method
+from everyway.language.semantics.time_mode import TimeMode
 
 from .after_faults import AFTER_FAULTS
 
@@ -22,6 +23,8 @@ def engine_for_method(check: Check, method: Method) -> MeteredEngine | None:
     """Return the engine for a method; None for the table engine, whose tables the caller keeps between its checks."""
     if method is Method.AFTER_FAULTS:
         return MeteredEngine(AFTER_FAULTS, prices.REDUCED_OPERATION)
+    if method is Method.REDUCED and check.time_mode is TimeMode.DURATIONS and zones.COVERING.obstacle(check):
+        return MeteredEngine(reduced.CLOCKLESS, prices.REDUCED_OPERATION)
     if check.time_mode.is_timed:
         engine = zones.COVERING if method is Method.REDUCED else zones.ZONES
         return MeteredEngine(engine, prices.ZONE_TRANSITION)

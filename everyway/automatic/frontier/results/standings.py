@@ -298,7 +298,7 @@ def within_assumptions(climb: Climb, standing: Standing) -> Standing:
     """Keep a pass with a known limit from the effects of an outage only if the promise holds without these effects."""
     prop = standing.property
     kinds = excused_outages(climb.evidence, prop.name)
-    if standing.outcome is not Outcome.HOLDS or not kinds:
+    if standing.outcome is Outcome.UNKNOWN or not kinds:
         return standing
     if (second := climb.within_assumptions.get(prop.name)) is not None:
         impossible = second.evidence.coverage.impossible(second.evidence.check)
@@ -306,10 +306,12 @@ def within_assumptions(climb: Climb, standing: Standing) -> Standing:
         if bugs := [found for found in other.breaks if found.is_mistake]:
             limits = [found for found in standing.breaks if not any(map(found.is_same_case, bugs))]
             return evolve(standing, outcome=Outcome.VIOLATED, breaks=in_order([*bugs, *limits]))
-        if other.unconfirmed is not None:
+        if standing.outcome is Outcome.HOLDS and other.unconfirmed is not None:
             return evolve(standing, outcome=Outcome.UNKNOWN, why=other.why, unconfirmed=other.unconfirmed)
         if all(kind in impossible or other.is_decided_under(kind) for kind in kinds):
             return standing
+    if standing.outcome is Outcome.VIOLATED:
+        return standing
     why = f"it is not decided under {enumerated(sorted(kinds))} that cause only the faults that it assumes"
     return evolve(standing, outcome=Outcome.UNKNOWN, why=why)
 
