@@ -317,10 +317,10 @@ def test_the_table_uses_declared_lengths_and_has_no_default(everyway, model, few
 @pytest.mark.parametrize(
     ("value", "message"),
     [
-        ("losses=5s", "only crashes, partitions and cuts can have a length, not 'losses'."),
+        ("losses=5s", "only crashes, partitions, cuts and pauses can have a length, not 'losses'."),
         (
             "crash=5s",
-            "only crashes, partitions and cuts can have a length, not 'crash'. Did you mean 'crashes'?",
+            "only crashes, partitions, cuts and pauses can have a length, not 'crash'. Did you mean 'crashes'?",
         ),
         ("5s", "--lasting needs a name and a time, as in partitions=5min, not '5s'."),
         (

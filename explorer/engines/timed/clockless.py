@@ -43,8 +43,8 @@ def without_clocks(system: System) -> System:
 
 def obstacle_to_dropping_clocks(system: System) -> str:
     """Return why a search without clocks may miss a state of a system with durations; empty if it misses none."""
-    if system.needs_clocks or system.faults.other_than(SOUND_FAULTS):
-        return "a deadline or a fault may have another meaning without clocks"
+    if system.needs_clocks or system.timed_detectors or system.faults.other_than(SOUND_FAULTS):
+        return "a deadline, a detector or a fault may have another meaning without clocks"
     if system.roster.observers:
         return "an observer could tell a withheld copy from a duplicate, or it measures a deadline"
     if system.networks != {Network.BAG}:
