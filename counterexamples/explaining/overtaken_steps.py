@@ -48,7 +48,7 @@ class OvertakenSteps:
         for position, timer, due in ties[:MAX_CANDIDATES]:
             if self._keeps_promise(position, timer, due):
                 return (
-                    f"This run needs a tie: {timer.handler} of {timer.node} is also due at {format_time(due)}, "
+                    f"This run has a tie: {timer.handler} of {timer.node} is also due at {format_time(due)}, "
                     "but another step comes first."
                 )
         return ""

@@ -53,7 +53,7 @@ def test_the_border_of_a_burst_needs_more_copies(solve, capacity, border):
 def test_an_unfinished_search_with_two_copies_leaves_a_region_undecided(solve, monkeypatch):
     monkeypatch.setattr(more_copies, "TIMED_WORK", 0.001)
     monkeypatch.setattr(more_copies, "TIMED_WORK_FACTOR", 0)
-    code, answer = solve("Queue", *ANY_PARTITION, "--max-decisions=3")
+    code, answer = solve("Queue", *ANY_PARTITION)
     assert (code, answer["stopped"]) == (3, more_copies.TWO_COPIES_UNFINISHED)
 
 

@@ -78,7 +78,7 @@ def out_of_order(world):
 def test_a_tie_names_the_timer_that_matters_and_no_other():
     nodes = {"first": Alarm(5), "second": Alarm(5), "bystander": Alarm(5)}
     assert notes_of(nodes, out_of_order) == [
-        "This run needs a tie: ring of first is also due at 5 s, but another step comes first."
+        "This run has a tie: ring of first is also due at 5 s, but another step comes first."
     ]
 
 
@@ -89,14 +89,14 @@ def test_a_timer_that_is_not_yet_due_is_no_tie():
 def test_a_tie_names_the_timer_whose_message_would_have_reset_another():
     left = never(lambda world: world["follower"].has_left, name="left")
     assert notes_of({"leader": Leader(), "follower": Follower()}, left) == [
-        "This run needs a tie: beat of leader is also due at 5 s, but another step comes first."
+        "This run has a tie: beat of leader is also due at 5 s, but another step comes first."
     ]
 
 
 def test_a_deadline_that_is_missed_by_a_tie_names_the_timer():
     rings = always_eventually(lambda world: world["first"].has_rung, within="5s", name="rings")
     assert notes_of({"first": Alarm(5)}, rings) == [
-        "This run needs a tie: ring of first is also due at 5 s, but another step comes first."
+        "This run has a tie: ring of first is also due at 5 s, but another step comes first."
     ]
 
 

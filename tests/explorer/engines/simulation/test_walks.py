@@ -333,10 +333,8 @@ def test_walks_begin_at_every_start():
 def test_what_never_happened_is_reported():
     findings = simulate(TwoPhaseCommit(), faults=Faults(losses=1), timeouts="never", walks=1).findings
     assert "no timeout ever fired" not in str(findings)
-    assert {finding.code for finding in simulate(TwoPhaseCommit(), walks=50).findings} == {
-        "message-never-sent",
-        "timeouts-never-fired",
-    }
+    # The model lists its timeout in ``may_be_unused``.
+    assert {one.code for one in simulate(TwoPhaseCommit(), walks=50).findings} == {"message-never-sent"}
 
 
 @pytest.mark.parametrize("engine", ENGINES)

@@ -129,9 +129,9 @@ def _raise_cells(state: PlanState) -> Batches:
 def _raise_under_delays(state: PlanState) -> Batches:
     """Decide safety at higher levels under losses and early timeouts, which cost the reduced search nothing."""
     bounding = state.evidence.bounding
-    [request] = state.reduced([state.space.default], state.scale * DELAYS_WORK)
-    if bounding.has_counter and bounding.is_endless(request.config):
-        yield from ([evolve(request, rises=rises)] for rises in EARLY_RISES if rises > bounding.rises)
+    for request in state.reduced([state.space.default], state.scale * DELAYS_WORK):
+        if bounding.has_counter and bounding.is_endless(request.config):
+            yield from ([evolve(request, rises=rises)] for rises in EARLY_RISES if rises > bounding.rises)
 
 
 def _reduce_without_bound(state: PlanState) -> Batches:
