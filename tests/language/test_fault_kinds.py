@@ -22,6 +22,7 @@ def test_every_budget_has_a_record_a_keyword_and_an_option():
         "network",
         "fairness",
         "copies",
+        "outage_effects",
         "variant",
     }
     assert set(FAULT_KINDS) == FAULTS.keys() == keywords == attrs.fields_dict(FaultOptions).keys()

@@ -87,4 +87,4 @@ def bounded_on_nodes(system: System) -> System:
 
 def describe_obstacle(why: str) -> str:
     """Return the clause of a report on why this method has not confirmed a promise."""
-    return f"no search from the end of the faults, because {why}"
+    return f"not confirmed after the last fault either, as {why}"

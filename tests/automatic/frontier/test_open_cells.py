@@ -244,3 +244,37 @@ def test_overhead_uses_up_the_budget_but_says_nothing_about_the_size_of_a_model(
     plain.charge(Effort(), ())
     audited.charge(Effort(overhead=3), ())
     assert (audited.used, audited.left) == (plain.used, pytest.approx(plain.left - 3))
+
+
+class FairRepairs(Repairs):
+    fairness = Fairness(restarts="weak")
+
+
+class WithPremise(FairRepairs):
+    def promises(self):
+        def is_repaired(world):
+            return not world["server"].repairs
+
+        return [recoverable(is_repaired, name="repaired", when=lambda world: world["sink"].has_heard)]
+
+
+@pytest.fixture
+def only_short_explicit_checks(monkeypatch):
+    keep_stages(monkeypatch, "cheap cells", "all faults at once", "undecided cells")
+    set_limits(monkeypatch, MIN_SLICE_WORK=0.1)
+    monkeypatch.setattr(table, "retry", lambda _: iter(()))
+
+
+@pytest.mark.usefixtures("only_short_explicit_checks")
+def test_an_open_cell_is_confirmed_after_the_last_fault():
+    search = Climb(FairRepairs(), CheckTemplate(None, ()), quick=True)
+    search.run()
+    assert any("repaired" in names for names in search.evidence.reduced.values())
+
+
+@pytest.mark.usefixtures("only_short_explicit_checks")
+def test_an_open_cell_says_what_has_kept_that_method_from_it():
+    ending = run(f"everyway check {shlex.quote(f'{__file__}:WithPremise')} --quick --on 1")
+    assert ending.exit_code == 3
+    reason = "not confirmed after the last fault either, as the promise is not only about the end of a run"
+    assert reason in " ".join(ending.stdout.split())

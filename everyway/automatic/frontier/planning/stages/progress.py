@@ -20,9 +20,13 @@ def confirm_after_faults(state: PlanState) -> Batches:
     free = free_faults(evidence.check.system)
     for cell in sorted(state.asked, key=sum):
         together = [] if state.goals else state.with_all_faults(space.default)
-        for config in (*together, space.with_any(free, cell), cell):
+        with_free = space.with_any(free, cell)
+        for config in (*together, with_free, cell):
+            request = Request(config, state.scale * AFTER_FAULTS_WORK, Method.AFTER_FAULTS)
             if _lacks_progress(evidence, cell) and not has_found_bug(evidence):
-                yield [Request(config, state.scale * AFTER_FAULTS_WORK, Method.AFTER_FAULTS)]
+                yield [request]
+            if config == with_free and state.history.is_too_large(state.history.with_bound(request)):
+                break  # without the free faults, the list of states would be no shorter
 
 
 def _lacks_progress(evidence: Evidence, cell: Configuration) -> bool:
