@@ -102,7 +102,8 @@ def _final_class(design, case):
     """Return the source of the class ``Design``, which the routes check."""
     parts = ["import everyway"]
     if case.change == "heartbeat":
-        duration = '(after="60s")' if "after=" in design.model_source else ""
+        is_timed = "after=" in design.model_source or "deadline(" in design.model_source
+        duration = '(after="60s")' if is_timed else ""
         parts.append(HEARTBEAT_CLASSES.replace("@everyway.timeout", f"@everyway.timeout{duration}"))
     parts.append(f'class Design({case.version}):\n    """The design under test."""')
     if design.node_names:

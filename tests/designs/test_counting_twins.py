@@ -15,6 +15,7 @@ CASES = [
     for version in (RIGHT, *design.breaks)
     if getattr(design.variables[version], "within_boundary", None) is None
     if not name.startswith("code_")  # their nodes wrap functions, and take no further field
+    if "deadline(" not in design.model_source  # the twin compares whole nodes, which a deadline refuses
 ]
 UNDECIDED = {("expiring_lock", RIGHT): [("client is done", "stall")]}
 """A timer is overdue only in a loop whose states repeat. The cycles that ignore a counter must have no way out."""

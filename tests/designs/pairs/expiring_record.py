@@ -39,7 +39,7 @@ class Shard(Node):
     state: str = durable("prepared")
     store: str = "store"
 
-    @timeout(awaiting="store")
+    @timeout(awaiting=lambda self: "store")
     def look_up(self):
         if self.state == "prepared":
             return self.send("store", Lookup())

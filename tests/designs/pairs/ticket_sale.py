@@ -89,3 +89,4 @@ promises = [one_owner]
 
 FAULTS = {}
 BREAKS = {"Wrong": "one owner"}
+UNDECIDED = {"simulate": "a random walk has no slow choices"}
