@@ -31,7 +31,8 @@ READERS = {
         code.task_sets counterexamples.values.invocation executors.local explorer.control.interrupts
         explorer.control.stuck_calls explorer.control.unraisable explorer.control.watchdog inspection.inputs
         inspection.interception inspection.loading inspection.name_clashes inspection.ownership inspection.places
-        inspection.settings language.purity.determinism language.purity.dropped_steps live.actors.background
+        inspection.settings language.deadlines.value language.node
+        language.purity.determinism language.purity.dropped_steps live.actors.background
         live.actors.checker live.actors.child live.actors.endings live.actors.event_loops live.actors.files
         live.actors.futures live.actors.nondeterminism live.actors.set_usage live.actors.shared_memory
         live.actors.source_lines live.actors.threads live.file_locks live.races.frameworks.django_views
@@ -51,7 +52,7 @@ READERS = {
         r"\bco_(positions|lines)\b|\bf_lasti\b|instruction\.positions",
         """
         code.state.snapshot counterexamples.conditions.idle explorer.control.watchdog inspection.contents
-        inspection.source language.purity.dropped_steps live.actors.nondeterminism
+        inspection.source language.deadlines.value language.purity.dropped_steps live.actors.nondeterminism
         live.races.frameworks.django_views proofs.protocols.audit.campaign proofs.protocols.audit.dead_code
         proofs.protocols.audit.tracing
         """,
@@ -63,6 +64,7 @@ READERS = {
         explorer.mistakes.slips.assumptions explorer.mistakes.slips.undecorated explorer.provenance.fingerprint
         inspection.name_clashes inspection.references invariants.machinery.state_constraint
         invariants.machinery.sufficient_condition language.handler language.purity.asserts
+        language.deadlines.value language.purity.deadline_identity
         language.purity.determinism language.purity.dropped_steps live.actors.nondeterminism live.actors.set_usage
         live.actors.shared_memory live.actors.threads live.races.frameworks.django_views
         proofs.protocols.audit.dead_code
