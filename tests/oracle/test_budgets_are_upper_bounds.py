@@ -99,7 +99,9 @@ def assert_simulated(smaller, larger, steps_of) -> None:
                 waiting.append(pair)
 
 
-@pytest.mark.parametrize("kind", [kind for kind in FAULT_KINDS if kind != "restarts"])
+@pytest.mark.parametrize(  # pauses need durations, which these systems lack
+    "kind", [kind for kind in FAULT_KINDS if kind not in ("restarts", "pauses")]
+)
 @tried(
     2,
     4,

@@ -30,7 +30,7 @@ def seen(case: Case, world: World) -> State:
         Model(case).in_pairs(letters),
         tuple(sorted(calls_in(world), key=repr)),
         world.cut_off or frozenset(),
-        world.left,
+        world.left[:-1],  # the last budget is for pauses, which need durations
         ledger,
         world.start,
         world.cells,
