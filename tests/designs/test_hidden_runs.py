@@ -13,6 +13,7 @@ from typer.testing import CliRunner
 
 from everyway import Node, Outcome, Protocol, always, assume, check, climb, durable, timeout
 from everyway.api.schedules import spell
+from everyway.automatic.frontier.knowledge import implications
 from everyway.cli.program import app
 from everyway.explorer.conclusion import empty_promises, further_search
 from everyway.language.semantics.bound import size_of
@@ -47,9 +48,15 @@ def test_an_unfinished_search_with_two_copies_gives_no_pass(monkeypatch):
 
 
 @pytest.mark.parametrize(("max_work", "outcome"), [(0.5, Outcome.UNKNOWN), (2, Outcome.HOLDS)])
-def test_the_automatic_search_passes_only_after_the_search_with_two_copies(max_work, outcome):
+def test_the_automatic_search_passes_only_after_the_search_with_two_copies(max_work, outcome, monkeypatch):
+    monkeypatch.setattr(implications, "holds_with_any_copies", lambda *_: False)
     [standing] = climb("2pc", "agreement", within=math.inf, max_work=max_work, workers=1).standings
     assert (standing.outcome, "--copies 1" in standing.why) == (outcome, outcome is Outcome.UNKNOWN)
+
+
+def test_a_pass_under_any_number_of_duplicates_needs_no_search_with_two_copies():
+    [standing] = climb("2pc", "agreement", within=math.inf, max_work=0.5, workers=1).standings
+    assert standing.outcome is Outcome.HOLDS
 
 
 # Slow choices.
