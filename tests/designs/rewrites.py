@@ -14,7 +14,7 @@ class Nudged(everyway.Message): ...
 
 
 @attrs.frozen
-class Visitor(everyway.Node):
+class Outsider(everyway.Node):
     can_fail = False
     visits: int = everyway.durable(0)
 
@@ -38,7 +38,7 @@ class Porter(everyway.Node):
 
 class Crowded({version}):
     def nodes(self):
-        return super().nodes() | {{"visitor 1": Visitor(), "visitor 2": Visitor(), "porter": Porter()}}
+        return super().nodes() | {{"visitor 1": Outsider(), "visitor 2": Outsider(), "porter": Porter()}}
 
 
 {version} = Crowded
