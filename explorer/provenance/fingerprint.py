@@ -200,6 +200,8 @@ class Constants(Fingerprints):
         self.has_user_code = True
         if not os.path.isfile(code.co_filename) and not code.co_filename.startswith("<attrs"):
             yield f"the code of {title}", _bytecode(code)  # as in a notebook: there is no file to digest
+            # Under a name of its own, so that a search without this digest can still be continued.
+            yield f"the try blocks of {title}", _exception_tables(code)
         yield from ((f"{name} in {title}", value) for name, value in closure.items())
         if function.__defaults__ or function.__kwdefaults__:
             yield f"the defaults of {title}", (function.__defaults__, function.__kwdefaults__)
@@ -221,6 +223,10 @@ class Constants(Fingerprints):
 
 def _bytecode(code: CodeType) -> tuple[Any, ...]:
     constants = [_bytecode(one) if isinstance(one, CodeType) else one for one in code.co_consts]
-    # The instructions do not show where a ``try`` block ends.
-    handlers = [code.co_exceptiontable] if code.co_exceptiontable else []
-    return code.co_code, code.co_names, constants, *handlers
+    return code.co_code, code.co_names, constants
+
+
+def _exception_tables(code: CodeType) -> tuple[Any, ...]:
+    """Return where the ``try`` blocks of a function and of its inner ones end, which the instructions do not show."""
+    inner = [_exception_tables(one) for one in code.co_consts if isinstance(one, CodeType)]
+    return code.co_exceptiontable, inner

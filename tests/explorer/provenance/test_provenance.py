@@ -10,7 +10,7 @@ import pytest
 
 from everyway import Limits, UsageError, check, climb
 from everyway.automatic.frontier.results.progress import stop_after
-from everyway.explorer.provenance.fingerprint import Fingerprints, _bytecode
+from everyway.explorer.provenance.fingerprint import Constants, Fingerprints
 
 pytestmark = pytest.mark.usefixtures("without_growth_hint")
 
@@ -238,11 +238,14 @@ def test_code_without_a_file_counts_by_the_extent_of_its_try_blocks():
     def typed(body):
         namespace = {"__name__": "notebook"}
         exec(compile(f"def run(first, second):\n{body}", "<cell>", "exec"), namespace)
-        return _bytecode(namespace["run"].__code__)
+        return Constants(lambda name, _: name == "notebook", "").collect({"the nodes": namespace["run"]})
 
     wide = " try:\n  first()\n  second()\n except KeyError: pass"
     narrow = " try:\n  first()\n except KeyError: pass\n else:\n  second()"
-    assert typed(wide) == typed(wide) != typed(narrow)
+    assert typed(wide) == typed(wide)
+    assert typed(wide)["the try blocks of run"] != typed(narrow)["the try blocks of run"]
+    # Release 0.18 stored only this digest, and the names that a checkpoint lacks are not compared.
+    assert typed(wide)["the code of run"] == "5f9206eb5f75b2ec9d75dfe07c707c31"
 
 
 def test_fingerprints_distinguish_values_but_not_set_order():
