@@ -81,6 +81,18 @@ Examples:
 
 Without options, `check` tries all kinds of faults, which can take minutes.
 To check an application with pytest, see `everyway learn races`."""
+_OTHER_NAMES = {
+    "--help": "help",
+    "--version": "version",
+    "check MODEL": "run verify test search model-check",
+    "check MODEL --diagram run.svg": "draw diagram plot render visualize",
+    "check MODEL --graph states.svg": "graph",
+    "list": "ls models protocols invariants examples",
+    "show MODEL": "describe info",
+    "learn": "docs manual man",
+    "learn tutorial": "tutorial init new",
+}
+"""For a command line, the words that people try as its command."""
 
 SUGGESTIONS = {
     "proof": "everyway.proofs.cli.protocol:proof_suggestion",
@@ -135,10 +147,13 @@ class Program(TyperGroup):
         return command
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
-        """Return the command that the arguments begin with, or fail with a hint if they begin with a model."""
+        """Return the command that the arguments begin with, or fail with a hint at the one that was meant."""
         if args[0] not in COMMANDS and not ctx.resilient_parsing:
             from .target import may_be_target
 
+            for meant, others in _OTHER_NAMES.items():
+                if args[0] in others.split():
+                    ctx.fail(f"No such command '{args[0]}'. Did you mean '{meant}'?")
             if may_be_target(args[0]):
                 ctx.fail(f"No such command '{args[0]}'. Did you mean 'check {args[0]}'?")
         return super().resolve_command(ctx, args)

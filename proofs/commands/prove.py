@@ -46,6 +46,15 @@ class ProveCommand(ModelCommand):
         """Print nothing, because a word such as ``paxos`` names a theory here."""
 
 
+def _complete_variant(context: typer.Context, incomplete: str) -> list[str]:
+    try:
+        name = str(context.params.get("name"))
+        kind = _find_theory(name, _module_of(name))[0]
+        return [name for name in kind.variants() if name.startswith(incomplete)]
+    except Exception:  # shell completion must never print an error
+        return []
+
+
 @command(
     "prove",
     cls=ProveCommand,
@@ -82,6 +91,7 @@ def prove(
         typer.Option(
             "--variant",
             help="A named variant of the protocol or theory. Most contain a deliberate bug, so their proof fails.",
+            autocompletion=_complete_variant,
         ),
     ] = "",
     options: ProofOptions,

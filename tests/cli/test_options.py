@@ -37,6 +37,8 @@ def checked(everyway, *words):
         (["gray-lamport", "--variant", "x"], ["has no variant 'x'"]),
         (["2pc", "--property", "agrement"], ["unknown promise 'agrement'", "Did you mean 'agreement'?"]),
         (["2pc", "--crash", "1"], ["no such option '--crash'", "Did you mean '--crashes'?"]),
+        (["2pc", "--latency", "1..5ms"], ["no such option '--latency'", "Did you mean '--delay'?"]),
+        (["2pc", "--skew", "1%"], ["Did you mean '--drift'?"]),
         (["2pc", "--participant", "3"], ["'--participant'", "Did you mean '--participants'?"]),
         (["2pc", "--participant=3"], ["'--participant'", "Did you mean '--participants'?"]),
         (["2pc", "--param", "participant=3"], ["participant", "Did you mean 'participants'?"]),
