@@ -1,4 +1,4 @@
-"""A model's own words survive in any script."""
+"""A model's own words survive in any script, or a warning says that they do not."""
 
 import io
 
@@ -7,7 +7,7 @@ import pytest
 from everyway import always, check
 from everyway.cli.terminal import console, say
 from everyway.counterexamples.drawing import canvas, digraph
-from everyway.counterexamples.drawing.converters import svg_to_png
+from everyway.counterexamples.drawing.converters import svg_to_pdf, svg_to_png
 from everyway.counterexamples.terminal import TerminalDiagram
 
 
@@ -38,15 +38,29 @@ def test_a_terminal_loses_only_what_its_encoding_lacks(encoding, ascii_only, exp
     assert expected in diagram
 
 
+def svg_of(text):
+    return f'<svg xmlns="http://www.w3.org/2000/svg" width="60" height="30"><text y="20">{text}</text></svg>'
+
+
 def png_of(text):
-    return svg_to_png(
-        f'<svg xmlns="http://www.w3.org/2000/svg" width="60" height="30"><text y="20">{text}</text></svg>'
-    )
+    return svg_to_png(svg_of(text))
 
 
-def test_a_png_tells_the_symbols_of_pictures_apart():
+def test_a_png_warns_exactly_if_it_cannot_tell_two_names_apart(caplog):
+    assert (png_of("张三") == png_of("李四")) == ("no installed font has 张 三," in caplog.text)
+
+
+@pytest.mark.parametrize("convert", [svg_to_png, svg_to_pdf])
+def test_the_warning_names_only_the_characters_that_no_font_has(caplog, convert):
+    convert(svg_of("é → \U0010fff0 &amp; ≤"))
+    [message] = caplog.messages
+    assert message.startswith("warning: no installed font has \U0010fff0, so the picture shows boxes.")
+
+
+def test_a_png_tells_the_symbols_of_pictures_apart(caplog):
     symbols = "é→≤·…“”"
     assert len(set(map(png_of, symbols))) == len(symbols)
+    assert caplog.messages == []
 
 
 @pytest.mark.parametrize("escaped", [canvas.escaped, digraph.escaped])
