@@ -1,12 +1,15 @@
 """Renaming: applies a permutation of node names to a value, and serialises values with names replaced.
 
-Every string equal to a node's name counts as that name, at any depth of tuples, frozen sets and attrs classes. Strings
-that are equal by chance are renamed too, which is harmless, as it happens in all states.
+Every string equal to a node's name counts as that name, at any depth of tuples, frozen sets, attrs classes and
+dataclasses. Strings that are equal by chance are renamed too, which is harmless, as it happens in all
+states.
 """
 
 from __future__ import annotations
 
+import dataclasses
 import hashlib
+import inspect
 import re
 from collections.abc import Callable, Hashable, Mapping
 from enum import Enum
@@ -49,7 +52,7 @@ def _renamer(kind: Any) -> Renamer:
         return _rename_tuple
     if issubclass(kind, frozenset):
         return _rename_set
-    return _rename_fields if attrs.has(kind) else _unchanged
+    return _rename_fields if _is_record(kind) else _unchanged
 
 
 def _unchanged(value: Any, *_: Any) -> Any:
@@ -74,7 +77,9 @@ def _rename_fields(value: Any, _: Mapping[str, str], part: Callable[[Any], Any])
         before = getattr(value, name)
         if type(before) not in _ATOMS and (after := part(before)) is not before:
             changes[name] = after
-    return with_fields(value, changes) if changes else value
+    if not changes:
+        return value
+    return with_fields(value, changes) if attrs.has(type(value)) else dataclasses.replace(value, **changes)
 
 
 IDENTITY: Mapping[str, str] = {}
@@ -172,7 +177,7 @@ def serialize(value: Any, names: Mapping[str, str], part: Callable[[Any], bytes]
     if isinstance(value, frozenset):
         return b"{" + b"".join(sorted(map(part, value))) + b"}"
     kind = type(value)
-    if attrs.has(kind):
+    if _is_record(kind):
         parts = b"".join([part(getattr(value, name)) for name in _fields_of(value)])
         return f"<{kind.__qualname__} ".encode() + parts + b">"
     return f"o{kind.__qualname__} {_ADDRESS.sub('', repr(value))};".encode()
@@ -183,6 +188,17 @@ def digest(*parts: bytes) -> int:
     return int.from_bytes(hashlib.blake2b(b"|".join(parts), digest_size=8).digest(), "big") >> 3
 
 
+def _is_record(kind: type) -> bool:
+    """Return whether a class is an attrs class, or a dataclass whose constructor takes exactly its ``init`` fields."""
+    return attrs.has(kind) or (dataclasses.is_dataclass(kind) and _has_plain_constructor(kind))
+
+
+@cache
+def _has_plain_constructor(kind: Any) -> bool:
+    taken = {declared.name for declared in dataclasses.fields(kind) if declared.init}
+    return inspect.signature(kind).parameters.keys() == taken
+
+
 def _fields_of(value: Any) -> tuple[str, ...]:
     kind: Any = type(value)
     return _fields(kind)
@@ -190,5 +206,9 @@ def _fields_of(value: Any) -> tuple[str, ...]:
 
 @cache
 def _fields(kind: Any) -> tuple[str, ...]:
-    """Return the compared fields of an attrs class that its constructor takes."""
+    """Return the compared fields of a record that its constructor takes."""
+    if not attrs.has(kind):
+        return tuple(
+            declared.name for declared in dataclasses.fields(kind) if declared.init and declared.compare
+        )
     return tuple(declared.name for declared in attrs.fields(kind) if declared.init and declared.eq)
