@@ -181,6 +181,15 @@ def test_bad_input_is_an_error_with_its_line(everyway, tmp_path, kind, text, mes
     assert message in everyway.complaint("history", tmp_path / "h", "--object", kind)
 
 
+@pytest.mark.parametrize("form", ["edn", "edn records", "json", "json lines"])
+@pytest.mark.parametrize(("banner", "start"), [("Starting run 7\n", 2), ("[main] run 7\n\nseed 3\n", 4)])
+def test_the_error_for_a_banner_names_the_banner(form, banner, start):
+    with pytest.raises(
+        UsageError, match=f"line 1: this is not an event. Remove the text before line {start},"
+    ):
+        read_history("h", banner + FORMATS[form](events(2)), "cas-register")
+
+
 def test_an_error_as_json_has_the_file_and_line(everyway):
     error = json.loads(everyway("history", "-", "--object", "queue", "--json", typed="\n0 :ok :pop 1").stdout)
     assert (error["code"], error["file"], error["line"]) == ("usage", "stdin", 2)
@@ -359,5 +368,5 @@ def test_a_queue_has_no_reads_of_nil(everyway, tmp_path):
 @pytest.mark.parametrize("comment", ["# a run", "// a run\n// of today", "/* a run */"])
 @pytest.mark.parametrize("indent", [None, 2])
 def test_a_comment_before_json_is_refused(comment, indent):
-    with pytest.raises(UsageError, match="cannot read this event"):
+    with pytest.raises(UsageError, match="line 2: this is not an event"):
         read_history("h", f"\n{comment}\n{json.dumps(events(2), indent=indent)}", "cas-register")

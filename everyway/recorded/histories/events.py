@@ -15,6 +15,8 @@ from .edn import CLOSERS, Atom, from_json, read_value, skip_space, to_edn
 
 TYPES = ("invoke", "ok", "fail", "info")
 _FIRST_MAP = re.compile(r'[\[(]?(?:[\s,]++|;[^\n]*+)*+(?:\#[\w.]++\s*+)?\{\s*+(?P<json>")?')
+_STRUCTURED_LINE = re.compile(r"\s*+[\[(]?\s*+(?:(?:\#[\w.]++\s*+)?\{|$)")
+"""A line that opens a map, or has only the bracket that opens the list of events."""
 _TEXT_START = r"(?:^|\bjepsen\.(?:util|print)\b[\s:-]*+)\s*+"
 _TEXT_EVENT = re.compile(_TEXT_START + r"(\d++|:?nemesis)\s++(:\S++)\s++(\S++)\s*+(.*)", re.I)
 _RESEMBLES_EVENT = re.compile(
@@ -102,6 +104,7 @@ class EventReader:
             raise InputLineError(self.file, line, f"the closing '{closer}' is missing. Is the file cut off?")
 
     def _text_records(self, text: str) -> Iterator[tuple[int, Any]]:
+        has_event = False
         in_report = False  # the options, exceptions and results in jepsen.log quote events
         lines = _COLOUR.sub("", text).split("\n")
         for line, content in enumerate(lines, 1):
@@ -118,9 +121,11 @@ class EventReader:
                         self.notices.append(
                             f"line {line} has no line end; if its value is cut off, the verdict may be wrong"
                         )
-                in_report = False
+                has_event, in_report = True, False
                 yield line, record
             elif (not in_report or _EVENT_LOGGER.search(content)) and _RESEMBLES_EVENT.search(content):
+                if not has_event:
+                    self._refuse_banner(lines[:line])
                 problem = (
                     "cannot read this event. Expected process, type, f and value, as in '3 :ok :read 1'."
                 )
@@ -128,6 +133,14 @@ class EventReader:
             elif content.strip():
                 in_report = in_report or bool(_REPORT.search(content))
                 self.other_lines += 1
+
+    def _refuse_banner(self, lines: list[str]) -> None:
+        """Raise ``InputLineError`` if JSON or EDN begins in these lines, so that the text before it is the mistake."""
+        filled = [number for number, content in enumerate(lines, 1) if content.strip()]
+        start = next((number for number in filled if _STRUCTURED_LINE.match(lines[number - 1])), None)
+        if start is not None and start != filled[0]:
+            problem = f"this is not an event. Remove the text before line {start}, where the events begin."
+            raise InputLineError(self.file, filled[0], problem)
 
     def _parse(
         self, read: Callable[[str, int], tuple[Any, int]], text: str, position: int, line: int
