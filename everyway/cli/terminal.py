@@ -35,6 +35,8 @@ _GLUE = "\N{NARROW NO-BREAK SPACE}"
 _results: TextIO | None = None
 _warnings: list[str] = []
 """The warnings of the current command."""
+_held_json: list[tuple[Any, bool]] | None = None
+"""Within ``printing_one_json_value``: the values given to ``print_json``, each with its ``ascii_only``."""
 
 
 @contextmanager
@@ -184,10 +186,39 @@ def warn(text: str) -> None:
     typer.echo(wrap_for_stderr(printable(f"warning: {text}")), err=True)
 
 
+@contextmanager
+def printing_one_json_value() -> Iterator[None]:
+    """Print only the last value that a block passes to ``print_json``, so that an error can replace a result."""
+    global _held_json
+    if _held_json is not None:  # one command runs another
+        yield
+        return
+    _held_json = held = []
+    try:
+        yield
+    finally:
+        _held_json = None
+        if held:
+            values, ascii_only = held[-1]
+            _write_json(values, ascii_only=ascii_only)
+
+
+def held_json() -> Any:
+    """Return the value that ``printing_one_json_value`` would print now; None if there is none."""
+    return _held_json[-1][0] if _held_json else None
+
+
 def print_json(values: Any, *, ascii_only: bool = False) -> None:
     """Print values as JSON, escaping control characters and those that the output's encoding lacks."""
     if _warnings and isinstance(values, dict):
-        values = {**values, "warnings": _warnings}
+        values = {**values, "warnings": list(_warnings)}
+    if _held_json is None:
+        _write_json(values, ascii_only=ascii_only)
+    else:
+        _held_json.append((values, ascii_only))
+
+
+def _write_json(values: Any, *, ascii_only: bool) -> None:
     out = results()
     is_unicode = (getattr(out, "encoding", None) or "").lower().replace("-", "") == "utf8"
     text = json.dumps(values, indent=2, ensure_ascii=ascii_only or not is_unicode)

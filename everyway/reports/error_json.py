@@ -13,12 +13,13 @@ SCHEMA = "everyway-error/1"
 _END_OF_SENTENCE = re.compile(r"(?<=[.?])\s(?=[A-Z`'@])|;\s")
 
 
-def error_as_json(error: Exception, message: str) -> dict[str, Any]:
+def error_as_json(error: Exception, message: str, result: Any = None) -> dict[str, Any]:
     """Return an error as JSON-serialisable values.
 
     Args:
         error: the exception.
         message: its message, as the command line would print it.
+        result: the JSON that the command had ready before the error, such as a report whose picture was not saved.
     """
     run = error.run if isinstance(error, EverywayError) else ()
     if run:
@@ -28,10 +29,17 @@ def error_as_json(error: Exception, message: str) -> dict[str, Any]:
     return {
         "schema": SCHEMA,
         "exit_code": 2,
-        "code": error.code if isinstance(error, EverywayError) else "internal",
+        "code": _code_of(error),
         "file": file,
         "line": line,
         "message": what,
         "cure": rest[0].replace("\n", " ") if rest else None,
         "run": [printable_lines(f"{number}. {step}") for number, step in enumerate(run, 1)],
+        "result": result,
     }
+
+
+def _code_of(error: Exception) -> str:
+    if isinstance(error, EverywayError):
+        return error.code
+    return "file" if isinstance(error, OSError) and error.filename else "internal"
