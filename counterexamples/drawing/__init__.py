@@ -9,5 +9,5 @@ Graphviz, and ``mermaid.py`` for Mermaid. ``run_graph.py`` selects the states of
 
 All of them use ``frame.py`` (heading and footer), ``canvas.py`` (SVG elements) and ``theme.py`` (colours).
 ``render.py`` saves a picture, for which ``converters.py`` turns DOT into SVG, and SVG into PNG or PDF.
-``document.py`` is the skeleton of an HTML page.
+``missing_glyphs.py`` warns of characters that no font has. ``document.py`` is the skeleton of an HTML page.
 """

@@ -2,10 +2,10 @@
 
 | module | contents |
 |---|---|
-| ``answer.py`` | ``Answer``: the runs, the caveats and the advice of a single check or an automatic search |
+| ``answer.py`` | ``Answer``: the runs, caveats, notices and advice of a single check or an automatic search |
 | ``record.py`` | what a single check has found; ``Report`` adds its public methods |
 | ``case.py`` | one run, which computes its trace, its remedies and its explanation once |
-| ``shown_breaks.py`` | the order of the runs of an automatic search |
+| ``shown_breaks.py``, ``drawn_runs.py`` | the order of the runs of an automatic search, and which are drawn |
 | ``caveats.py``, ``notices.py`` | the assumptions and notices, and which of them could change the verdict |
 | ``advice.py``, ``repair_advice.py``, ``dead_nodes.py``, ``frontier_commands.py`` | what to try next |
 | ``arguments.py`` | a check as a command |

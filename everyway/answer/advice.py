@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from attrs import frozen
 
 from everyway.answer.case import case_of
-from everyway.answer.shown_breaks import break_to_show
 from everyway.counterexamples.explaining.headline import describe_variant
 from everyway.explorer import Check, Outcome
 from everyway.explorer.conclusion.bound_trial import assumes_endless_traffic
@@ -62,13 +61,13 @@ def _advise_on_waits(report: CheckRecord) -> Iterator[str]:
         )
 
 
-def advise_on_frontier(frontier: Frontier) -> list[str]:
-    """Return the advice after an automatic search. This may run small further checks."""
+def advise_on_frontier(frontier: Frontier, leading: Break | None) -> list[str]:
+    """Return the advice after an automatic search with a leading run. This may run small further checks."""
     lines = advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes])
     if not frontier.check.is_of_library_model:
         lines += advise_on_repairs(frontier)
     lines += recovery_lines(frontier)
-    if (found := break_to_show(frontier)) is not None and _assumes_endless_counter(found):
+    if leading is not None and _assumes_endless_counter(leading):
         lines.append("if the counter has an end, check with only --max-states 100M")
     if frontier.open_cells and not frontier.mistakes:
         lines.append(f"--within 10m, or one check for each open cell: {_describe_open_cells(frontier)}")

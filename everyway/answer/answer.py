@@ -14,21 +14,23 @@ from attrs import evolve
 
 from everyway.explorer import Finding, Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.mistakes.vacuity import established
+from everyway.explorer.mistakes.vacuity import IDLE_HANDLER, IGNORED_MESSAGE, established, reword_for_options
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.property import Property, PropertyKind
 
 from .advice import advise_on_check, advise_on_frontier
 from .case import Case, case_in, case_of, has_case, has_unconfirmed_run
-from .caveats import caveats_of_check, caveats_of_frontier, claim_of_verdict, claims_of_frontier, select
+from .caveats import claim_of_verdict, claims_of_frontier, select
+from .drawn_runs import is_instructive
 from .missed_goals import advise_on_missed_goal
+from .notices import describe_notices
 from .record import CheckRecord
 from .repairs import RepairedResult, results_with_repairs
-from .shown_breaks import breaks_to_show
+from .shown_breaks import breaks_to_show, bugs_to_show
 from .unreached import UnreachedCode, unreached_in_check, unreached_in_frontier
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Frontier
+    from everyway.automatic.frontier.frontier import Break, Frontier
     from everyway.counterexamples.trace import Trace
 
 MIN_STATES_FOR_NOTICES = 1_000
@@ -36,7 +38,7 @@ MIN_STATES_FOR_NOTICES = 1_000
 
 
 class Answer[Result: (CheckRecord, "Frontier")](ABC):
-    """What follows from a result: its runs, its caveats and the advice."""
+    """What follows from a result: its runs, caveats and notices, and the advice."""
 
     def __init__(self, result: Result) -> None:
         self.result: Result = result
@@ -58,6 +60,14 @@ class Answer[Result: (CheckRecord, "Frontier")](ABC):
     def assumptions(self, *, is_verbose: bool = False) -> list[str]:
         """Return the whole texts of the caveats."""
         return [caveat.text for caveat in self.caveats(is_verbose=is_verbose)]
+
+    @abstractmethod
+    def notice_texts(self, *, is_verbose: bool = False) -> list[str]:
+        """Return the whole texts of the notices that are worth a reader's attention; if verbose, of all."""
+
+    @abstractmethod
+    def notice_lines(self, drawn: Sequence[Trace], *, is_verbose: bool = False) -> list[str]:
+        """Return the notices for the terminal, without what the verdicts or the ``drawn`` runs say already."""
 
     @abstractmethod
     def advice(self, *, in_python: bool = False) -> list[str]:
@@ -85,7 +95,7 @@ class CheckAnswer(Answer[CheckRecord]):
     def caveats(self, *, is_verbose: bool = False) -> list[Finding]:
         """Return those of the settings, and then those that the search has found."""
         claims = None if is_verbose else map(claim_of_verdict, self.result.verdicts)
-        return select(caveats_of_check(self.result), claims)
+        return select(self.result.assumptions, claims)
 
     def notices(self) -> Sequence[Finding]:
         """Return the notices that no further state can refute."""
@@ -96,6 +106,20 @@ class CheckAnswer(Answer[CheckRecord]):
         record = self.result
         is_news = record.stopped_by == StopReason.WALKS or record.statistics.states >= MIN_STATES_FOR_NOTICES
         return [one for one in record.notices if is_news and one not in self.notices()]
+
+    def notice_texts(self, *, is_verbose: bool = False) -> list[str]:
+        """Return the established notices, and then the provisional ones."""
+        found = self.result.notices if is_verbose else (*self.notices(), *self.provisional_notices())
+        return [notice.text for notice in found]
+
+    def notice_lines(self, drawn: Sequence[Trace], *, is_verbose: bool = False) -> list[str]:
+        """Return the established notices, worded for the command line."""
+        found = [reword_for_options(one) for one in self.notices()]
+        return describe_notices(self.result.check, found, drawn, self.reasons(is_verbose=is_verbose))
+
+    def reasons(self, *, is_verbose: bool = False) -> set[str]:
+        """Return the texts that stand beside the verdicts. Unless verbose, an early heal is only a caveat."""
+        return {one.why for one in self.result.verdicts if is_verbose or not one.early_heal}
 
     def advice(self, *, in_python: bool = False) -> list[str]:
         """Return how to get further than the search did, and what a repair changes."""
@@ -153,21 +177,70 @@ class CheckAnswer(Answer[CheckRecord]):
 
 
 class FrontierAnswer(Answer["Frontier"]):
-    """The answer of an automatic search."""
+    """The answer of an automatic search.
+
+    Args:
+        result: the result of the search.
+        drawn: the break whose run was shown during the search. If it is a bug, it leads the answer.
+    """
+
+    def __init__(self, result: Frontier, drawn: Break | None = None) -> None:
+        super().__init__(result)
+        self._drawn = drawn
+
+    @cached_property
+    def breaks(self) -> Sequence[Break]:
+        """The bugs, or else the unconfirmed runs, or else the known limits."""
+        return breaks_to_show(self.result, self._drawn)
+
+    @cached_property
+    def bugs(self) -> Sequence[Break]:
+        """The confirmed bugs among the ``breaks``."""
+        return bugs_to_show(self.result, self._drawn)
 
     @cached_property
     def cases(self) -> Sequence[Case]:
-        """The bugs, or else the unconfirmed runs, or else the known limits."""
-        return [case_of(found) for found in breaks_to_show(self.result)]
+        """The runs of the ``breaks``."""
+        return [case_of(found) for found in self.breaks]
 
     def caveats(self, *, is_verbose: bool = False) -> list[Finding]:
         """Return those of the settings, and then those of all checks together."""
         claims = None if is_verbose else claims_of_frontier(self.result)
-        return select(caveats_of_frontier(self.result), claims)
+        return select(self.result.assumed_findings(), claims)
+
+    def notice_texts(self, *, is_verbose: bool = False) -> list[str]:
+        """Return the notices of all checks together, and then any problem with the journal."""
+        return [*(one.text for one in self._notices(is_verbose=is_verbose)), *self._journal_notices()]
+
+    def notice_lines(self, drawn: Sequence[Trace], *, is_verbose: bool = False) -> list[str]:
+        """Return the same notices as ``notice_texts``, except those that say why a promise is undecided."""
+        found, reasons = self._notices(is_verbose=is_verbose), {one.why for one in self.result.standings}
+        return [*describe_notices(self.result.check, found, drawn, reasons), *self._journal_notices()]
+
+    def _notices(self, *, is_verbose: bool) -> list[Finding]:
+        frontier = self.result
+        found = [one for one in frontier.findings if not one.is_assumption]
+        if is_verbose or frontier.is_strict:
+            return found
+        if any(one.code == IDLE_HANDLER for one in found):
+            if any(map(is_instructive, self.breaks)):  # beside a run, the handler's name says more
+                found = [one for one in found if one.code != IGNORED_MESSAGE]
+            if frontier.check.time_mode.is_timed and frontier.scope.undecided:
+                found = [one for one in found if one.code != IDLE_HANDLER]  # it may run under those faults
+        return found
+
+    def _journal_notices(self) -> list[str]:
+        return [self.result.journal_problem] if self.result.journal_problem else []
 
     def advice(self, *, in_python: bool = False) -> list[str]:
         """Return what a repair changes, and how to decide more. It always names options."""
-        return advise_on_frontier(self.result)
+        return advise_on_frontier(self.result, next(iter(self.breaks), None))
+
+    @property
+    def is_worth_resuming(self) -> bool:
+        """Whether a search without a bug has left something undecided, and had further checks to run."""
+        is_cut_short = self.result.ended_by in ("max_work", "max_seconds", "interrupt")
+        return is_cut_short and self.result.outcome is Outcome.UNKNOWN
 
     @cached_property
     def unreached(self) -> UnreachedCode:

@@ -22,6 +22,7 @@ from .caveats import describe_group
 
 if TYPE_CHECKING:
     from everyway.counterexamples.conditions.calls import HandlerCall
+    from everyway.counterexamples.trace import Trace
 
 MAX_RUNS = 12
 """The number of sample runs in which the handlers are watched. A check with such a notice may pass, so it is small."""
@@ -30,13 +31,14 @@ MAX_RUNS = 12
 def describe_notices(
     check: Check,
     notices: Sequence[Finding],
-    shown: Collection[tuple[str, int]] = (),
+    drawn: Sequence[Trace] = (),
     reasons: Collection[str] = (),
 ) -> list[str]:
     """Return the notices as lines, without what a report prints elsewhere.
 
-    ``shown`` has the file and line of its conditions, and ``reasons`` says why its promises are undecided.
+    It has ``drawn`` some runs with their conditions, and ``reasons`` says why its promises are undecided.
     """
+    shown = {(test.file, test.line) for trace in drawn for test in trace.deciding}
     dead = {(one.role, one.subject) for one in notices if one.code == DEAD_PART}
     notices = [one for one in notices if one.text not in reasons]
     subjects = [_handlers_in(check, notice) for notice in notices]

@@ -11,6 +11,7 @@ from attrs import evolve, field, frozen
 
 from everyway.explorer import Check, Explored, Finding, Growth, Outcome, Statistics, Verdict
 from everyway.explorer.check import NO_FAULT_TRIED, find_property
+from everyway.explorer.conclusion.assumptions import all_assumptions, assumed_repairs
 from everyway.explorer.conclusion.rules import fails_strict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.mistakes.vacuity import assumptions, notices
@@ -84,8 +85,8 @@ class CheckRecord:
 
     @property
     def assumptions(self) -> tuple[Finding, ...]:
-        """The unverified assumptions that the verdicts depend on."""
-        return assumptions(self.findings)
+        """Everything that the verdicts assume: the rules of the settings, and then what the search has found."""
+        return all_assumptions(self.check, (*assumed_repairs(self.check, self.verdicts), *self.findings))
 
     @property
     def fails_on_notices(self) -> bool:
@@ -171,7 +172,7 @@ class CheckRecord:
 
     def __repr__(self) -> str:
         parts = [f"{self.system}: {', '.join(repr(verdict) for verdict in self.verdicts)}"]
-        parts += [f"assumes: {finding.text}" for finding in self.assumptions]
+        parts += [f"assumes: {finding.text}" for finding in assumptions(self.findings)]
         if self.check.omits_faults and self.outcome is not Outcome.VIOLATED:
             parts.append(NO_FAULT_TRIED.text)
         if self.fails_on_notices:

@@ -18,20 +18,20 @@ if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Break, Frontier
 
 
-def break_to_show(frontier: Frontier) -> Break | None:
+def break_to_show(frontier: Frontier, drawn: Break | None = None) -> Break | None:
     """Return the run that leads every output; None if nothing breaks or stalls."""
-    return next(iter(breaks_to_show(frontier)), None)
+    return next(iter(breaks_to_show(frontier, drawn)), None)
 
 
-def breaks_to_show(frontier: Frontier) -> list[Break]:
+def breaks_to_show(frontier: Frontier, drawn: Break | None = None) -> list[Break]:
     """Return the bugs, or else the unconfirmed runs, or else the known limits, the most telling first.
 
-    A bug that was drawn during the search stays first, so the verdict and the command that tests a fix are about it.
+    A bug that was ``drawn`` during the search stays first, so the verdict and the test of a fix are about it.
     """
-    breaks, printed = _by_interest(frontier), frontier.printed
-    if printed is None or not (frontier.mistakes and printed.is_mistake and is_confirmed(printed)):
+    breaks = _by_interest(frontier)
+    if drawn is None or not (frontier.mistakes and drawn.is_mistake and is_confirmed(drawn)):
         return breaks
-    leading = next((found for found in frontier.all_breaks if found.is_same_case(printed)), printed)
+    leading = next((found for found in frontier.all_breaks if found.is_same_case(drawn)), drawn)
     return [leading, *(found for found in breaks if found is not leading)]
 
 
@@ -53,9 +53,9 @@ def _by_interest(frontier: Frontier) -> list[Break]:
     return list({id(found): found for found in (*leading, *failures)}.values())
 
 
-def bugs_to_show(frontier: Frontier) -> list[Break]:
+def bugs_to_show(frontier: Frontier, drawn: Break | None = None) -> list[Break]:
     """Return the confirmed bugs among ``breaks_to_show``."""
-    return [found for found in breaks_to_show(frontier) if found.is_mistake and is_confirmed(found)]
+    return [found for found in breaks_to_show(frontier, drawn) if found.is_mistake and is_confirmed(found)]
 
 
 def breaks_despite_repairs(frontier: Frontier) -> list[Break]:

@@ -14,6 +14,7 @@ from everyway.explorer import Check, Outcome, Statistics, Verdict
 from everyway.explorer.check import Properties
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.mistakes.timer_order import order_in_run
+from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.explorer.verdict import UndecidedBy
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.finding import assumption
@@ -62,7 +63,8 @@ def with_single_faults(
         for name, why in reasons.items()
     )
     one_at_a_time = assumption("single-faults") if found.occurring else None
-    assumed = [one for one in report.assumptions if one.code != "no-pauses"]  # the further search knows that
+    # The further search knows whether processes pause.
+    assumed = [one for one in assumptions(report.findings) if one.code != "no-pauses"]
     return evolve(
         report,
         check=evolve(check, omits_faults=False),

@@ -53,7 +53,7 @@ def _wider_as_json(wider: WiderBound) -> dict[str, Any]:
 
 def as_json(frontier: Frontier) -> dict[str, Any]:
     """Return a frontier as JSON-serialisable data."""
-    asked = frontier.check.as_json()
+    answer, asked = answer_of(frontier), frontier.check.as_json()
     return {
         "schema": SCHEMA,
         "model": asked["model"],
@@ -75,9 +75,9 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "checks": frontier.checks,
         "states": frontier.states,
         "seconds": round(frontier.seconds, 3),
-        "notices": list(frontier.notices),
-        "assumptions": answer_of(frontier).assumptions(is_verbose=True),
-        "advice": answer_of(frontier).advice(),
+        "notices": answer.notice_texts(is_verbose=True),
+        "assumptions": answer.assumptions(is_verbose=True),
+        "advice": answer.advice(),
         "promise_scope": frontier.check.promise_scope,
         "overall_findings": [asdict(finding) for finding in frontier.findings],
         "cannot_occur": dict(frontier.impossible),

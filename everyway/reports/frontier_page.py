@@ -9,6 +9,7 @@ from functools import partial
 from typing import NamedTuple
 
 from everyway.answer.advice import recovery_lines
+from everyway.answer.answer import answer_of
 from everyway.answer.case import case_of
 from everyway.answer.shown_breaks import breaks_despite_repairs, breaks_to_show, is_confirmed
 from everyway.api.views.captions import short_subject
@@ -229,7 +230,7 @@ def _caveats(frontier: Frontier) -> Iterator[str]:
     sections = {
         "undecided": undecided_faults(frontier),
         **scope_sections(frontier, is_bound_in_title=bool(rows(frontier)), is_verbose=True),
-        "notice": frontier.notices,
+        "notice": answer_of(frontier).notice_texts(is_verbose=True),
     }
     for label, lines in sections.items():
         lead = _LABELS.get(label, label).capitalize()

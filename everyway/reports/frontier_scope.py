@@ -54,12 +54,12 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
         return sections
     # An exempt node is usually also the reason why some faults cannot occur.
     sections["faults"] = list(exempt_nodes(frontier)) or impossible_faults(frontier)
-    # An assumption is never cut. The reasons and the further checks make room for it.
+    # An assumption is never cut. The reasons make room for it.
     if _count_lines(sections) > MAX_LINES:
         absent = enumerated([plural(kind) for kind in frontier.impossible])
         line = f"{absent} could not occur, so were not tested; -v says why"
         sections["faults"] = [line] if impossible_faults(frontier) else []
-    if _count_lines(sections) < MAX_LINES and not frontier.scope.undecided:
+    if not frontier.scope.undecided:
         is_late = frontier.ended_by is Ending.MAX_SECONDS and not frontier.skipped_faults
         sections["not tried"] += [_TIME_WAS_UP] if is_late else []
         sections["also tried"] = list(also_tried(frontier))

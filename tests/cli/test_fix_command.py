@@ -17,10 +17,11 @@ from everyway import (
     timeout,
     volatile,
 )
+from everyway.answer.answer import FrontierAnswer
 from everyway.answer.shown_breaks import break_to_show
 from everyway.api.recheck import recheck_command
 from everyway.automatic.frontier.frontier import Combination
-from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_verdict import describe_ending
 
 
 class Charge(Message): ...
@@ -93,8 +94,11 @@ class Payment(Protocol):
 def test_whichever_bug_was_drawn_leads_the_report():
     found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
     endings = [
-        (recheck_command(drawn, ["pay.py"], "", math.inf), describe_outcome(drawn))
-        for drawn in (evolve(found, printed=bug) for bug in found.mistakes)
+        (
+            recheck_command(found, ["pay.py"], "", math.inf, drawn),
+            describe_ending(FrontierAnswer(found, drawn)),
+        )
+        for drawn in found.mistakes
     ]
     assert endings == [
         (
@@ -112,4 +116,4 @@ def test_a_drawn_bug_leads_the_report_even_if_fewer_of_its_faults_suffice():
     found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
     smallest = found.mistakes[0]
     drawn = evolve(smallest, combination=Combination({"partitions": 1, "losses": 1}))
-    assert break_to_show(evolve(found, printed=drawn)) is drawn
+    assert break_to_show(found, drawn) is drawn

@@ -4,6 +4,7 @@ import pytest
 
 from everyway import Fairness, check
 from everyway.answer.arguments import format_fairness
+from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.models.cap_register import AnswerAnyway, linearizable
 
 ORDER = """
@@ -65,7 +66,7 @@ def test_a_strength_of_fairness_keeps_the_optional_steps(everyway, tmp_path, fai
 
 def test_a_replaced_fairness_names_the_steps_that_are_no_longer_optional():
     report = check(AnswerAnyway(replicas=2), linearizable, timeouts="late", fairness="exempt=read")
-    assert [finding.text for finding in report.assumptions] == [
+    assert [finding.text for finding in assumptions(report.findings)] == [
         "timeouts wait for write: the model makes it optional, but the given fairness lacks exempt=write"
     ]
 

@@ -23,6 +23,7 @@ from shop import Nodes, Shop, Trade, ends
 
 from everyway import ModelError, Outcome, System, always, check
 from everyway.code import client, pick, process, service, sqlite
+from everyway.explorer.mistakes.vacuity import assumptions
 
 PLAIN, BEHIND_METHOD, BEHIND_TABLE, IMPORTED, BY_STRING = {}, {}, {}, {}, {}
 USER_DICT, COUNTER, ORDERED = (
@@ -330,7 +331,7 @@ def test_a_library_that_reads_a_clock_is_an_assumption_unless_it_keeps_a_real_ti
         await shop.sell()
         return started > 0
 
-    assert [finding.text for finding in check(Trade((logs,))).assumptions] == [
+    assert [finding.text for finding in assumptions(check(Trade((logs,))).findings)] == [
         "clocklib reads the clock, which stood still",
         "clocklib calls time.time_ns(), and only one result of that was explored; give the code a fake in its place, "
         "as in process(pay, name_of_the_global=Fake())",

@@ -16,6 +16,7 @@ from shop import Nodes, Shop, Trade, ends
 
 from everyway import ModelError, Outcome, UsageError, always, check
 from everyway.code import client, process, service, worker
+from everyway.explorer.mistakes.vacuity import assumptions
 
 anything = always(lambda world: True, name="anything")
 
@@ -299,7 +300,7 @@ def test_a_fake_that_sleeps_is_an_assumption():
         await asyncio.wait_for(shop.sell(), 0.1)
 
     report = check(Nodes(lambda: {"a": client(buy, shop="shop"), "shop": service(Slow)}), anything)
-    assert [one.code for one in report.assumptions] == ["service-sleep-skipped"]
+    assert [one.code for one in assumptions(report.findings)] == ["service-sleep-skipped"]
 
 
 def test_code_that_depends_on_set_order_gets_the_advice_to_sort():

@@ -8,6 +8,7 @@ from attrs import frozen
 from everyway import LATER, Message, Outcome, Process, Protocol, always, check, choice, durable, on, timeout
 from everyway.api.schedules import replay_schedule, spell
 from everyway.explorer import Check
+from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.invariants import no_deadlock
 from everyway.models.tcc import Tcc
 from everyway.testing import CounterexampleFound, assert_holds
@@ -70,7 +71,7 @@ def is_small(world):
 
 
 def codes(report):
-    return [finding.code for finding in report.assumptions]
+    return [finding.code for finding in assumptions(report.findings)]
 
 
 @engines

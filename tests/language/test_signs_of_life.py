@@ -24,6 +24,7 @@ from everyway import (
     timeout,
 )
 from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.explorer.provenance.provenance import Provenance
 from everyway.language.finding import POLL_WITHHELD
 
@@ -101,7 +102,7 @@ def outcomes(report):
 def test_an_answered_heartbeat_resets_the_timeout(engine, reply):
     report = check(Office(reply), engine=engine)
     assert outcomes(report) == [Outcome.HOLDS, Outcome.VIOLATED]
-    *others, reset = report.assumptions
+    *others, reset = assumptions(report.findings)
     assert others == ([] if reply == "stay and answer" else [POLL_WITHHELD])
     assert reset.text == "follower: message beat from leader keeps resetting the timeout take_over"
 
@@ -138,7 +139,9 @@ def test_on_a_set_network_the_trace_says_that_repeated_messages_do_not_count():
 @engines
 @pytest.mark.parametrize("promise", ["keeps its office", "is replaced"])
 def test_the_report_says_why_it_fires_whatever_the_verdict(engine, promise):
-    assert [finding.text for finding in check(Office("send"), promise, engine=engine).assumptions] == [
+    assert [
+        finding.text for finding in assumptions(check(Office("send"), promise, engine=engine).findings)
+    ] == [
         POLL_WITHHELD.text,
         "follower: timeout take_over fires although beat from leader keeps arriving: a mere reply is no sign of life; "
         "begin the step with self.stay(), as in self.stay().send(...), if it should reset the timeout; "

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from everyway import Faults, Limits, System, UsageError, always, at_most
+from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.models.two_phase_commit import Abort, TwoPhaseCommit
 from everyway.support.glyphs import for_runner
 from everyway.testing import CounterexampleFound, assert_holds, assert_violated
@@ -176,4 +177,4 @@ def test_a_failure_carries_its_run():
 @pytest.mark.filterwarnings("error")
 def test_a_protocol_of_the_library_gets_no_warning_about_withheld_copies():
     report = assert_holds(TwoPhaseCommit(), "agreement", crashes=1)
-    assert [finding.code for finding in report.assumptions] == ["copy-withheld"]
+    assert [finding.code for finding in assumptions(report.findings)] == ["copy-withheld"]

@@ -9,6 +9,7 @@ from designs.design import DESIGNS
 from everyway import check
 from everyway.answer.answer import answer_of
 from everyway.answer.caveats import select, wording
+from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.language.finding import REQUESTS_MERGED, assumption
 from everyway.language.finding_kinds import Claim
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -66,5 +67,5 @@ def test_the_rules_of_a_timed_pass_are_findings_that_do_not_warn():
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         report = assert_holds(FLUSH["Right"](), FLUSH["promises"], losses=1)
-    assert [finding.code for finding in report.assumptions] == ["ideal-time", "no-pauses"]
+    assert [finding.code for finding in assumptions(report.findings)] == ["ideal-time", "no-pauses"]
     assert "assumes: no process pauses" in repr(report)

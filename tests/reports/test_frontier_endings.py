@@ -202,8 +202,10 @@ def test_a_shortened_ending_keeps_the_failed_recovery_and_the_conclusion(name, s
             return [eventually(lambda world: world["printer"].is_printed, name=name)]
 
     found = evolve(search(Office()), is_quick=True)
-    assert "remains after 1 crash with restart; no unexpected violation was found." in describe_ending(found)
-    assert describe_ending(evolve(found, kinds=(*found.kinds, "wipes")).with_open_promises()) == (
+    assert "remains after 1 crash with restart; no unexpected violation was found." in describe_ending(
+        answer_of(found)
+    )
+    assert describe_ending(answer_of(evolve(found, kinds=(*found.kinds, "wipes")).with_open_promises())) == (
         f"Undecided: no bug found, but wipes are undecided; known limit: {subject} remains after 1 crash with restart."
     )
 
@@ -227,7 +229,8 @@ def test_a_long_ending_leaves_its_assumptions_to_the_scope():
     exemption = "no fault strikes node door or its messages"
     assert describe_outcome(found).endswith(f"assuming that {exemption}.")
     assert (
-        describe_ending(found) == f'Known limit: 1 crash breaks "{name}"; no unexpected violation was found.'
+        describe_ending(answer_of(found))
+        == f'Known limit: 1 crash breaks "{name}"; no unexpected violation was found.'
     )
     assert exemption in scope_sections(found, is_bound_in_title=True, is_verbose=False)["assumes"]
 

@@ -26,6 +26,7 @@ from everyway.explorer import Check
 from everyway.explorer.control import time_limit
 from everyway.explorer.growth import probe as growth_probe
 from everyway.explorer.growth.probe import probe_growth
+from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.testing import CounterexampleFound, assert_holds
 
 ANYTHING = always(lambda world: world.is_up("A"), name="anything")
@@ -204,7 +205,7 @@ def test_a_tuple_is_named_if_one_step_only_changes_the_node_and_the_other_only_s
             return steps(self)
 
     report = check(pair(Replier(), messages=[Envelope("B", "A", Order())]), ANYTHING)
-    assert [finding.code for finding in report.assumptions] == codes
+    assert [finding.code for finding in assumptions(report.findings)] == codes
 
 
 def test_the_handler_with_the_comma_is_named():
@@ -215,7 +216,7 @@ def test_the_handler_with_the_comma_is_named():
                 return self.become(is_done=True), self.send("B", Order())
 
     line = Split.order.__code__.co_firstlineno
-    texts = {finding.code: finding.text for finding in check(pair(Split()), ANYTHING).assumptions}
+    texts = {finding.code: finding.text for finding in assumptions(check(pair(Split()), ANYTHING).findings)}
     assert texts["tuple-of-steps"].startswith(f"test_draft_hints.py:{line}: Split.order returns a tuple")
 
 
@@ -249,19 +250,19 @@ def test_a_choice_is_named_if_a_late_timeout_waits_for_it_unexpectedly(awaited, 
                 return self.become(has_expired=True)
 
     model = pair(Expiring(), Customer())
-    assert check(model, ANYTHING, **options).assumptions == ()  # nothing is missed
+    assert assumptions(check(model, ANYTHING, **options).findings) == ()  # nothing is missed
     goal = possible(
         lambda world: world["A"].has_expired and not world["B"].has_cancelled, name="expires first"
     )
     report = check(model, [ANYTHING, goal], **options)
     text = "timeouts do not fire while the choice cancel is possible"
     text += "; to let them fire first, use --fairness exempt=cancel"
-    assert [finding.text for finding in report.assumptions] == ([text] if is_named else [])
+    assert [finding.text for finding in assumptions(report.findings)] == ([text] if is_named else [])
 
 
 def test_a_choice_is_named_if_it_keeps_a_heartbeat_from_ever_being_sent():
     design = automata([(0, "choice", 1), (0, "timeout", 0, "B!x")], [(0, "x", 0)]).protocol
-    texts = [finding.text for finding in check(design, ANYTHING).assumptions]
+    texts = [finding.text for finding in assumptions(check(design, ANYTHING).findings)]
     assert [text.partition(";")[0] for text in texts] == [
         "timeouts do not fire while the choice choose is possible"
     ]
