@@ -46,7 +46,13 @@ def test_each_claim_has_its_caveats(claim, expected):
     every = ["timer-order", "timeout-held", "copy-withheld", "fair-repairs", "weak-fairness"]
     caveats = [assumption(code, f"the text of {code}") for code in every]
     assert [caveat.code for caveat in select(caveats, [claim])] == expected
-    assert select(caveats * 2, None) == caveats
+    assert select(caveats, None) == caveats
+
+
+def test_each_assumption_is_stated_once():
+    report = check(TwoPhaseCommit(), "agreement", crashes=1)
+    repeated = evolve(report, findings=(*report.assumptions, *report.findings))
+    assert [one.code for one in repeated.assumptions] == ["timeouts-late", "copy-withheld"]
 
 
 def test_an_assumption_of_an_unknown_kind_is_always_stated():

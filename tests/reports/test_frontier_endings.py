@@ -24,6 +24,7 @@ from everyway import (
 )
 from everyway.answer.answer import answer_of
 from everyway.answer.dead_nodes import advise_on_repairs
+from everyway.language.finding import Finding, assumption
 from everyway.reports.frontier_json import as_json, exit_code
 from everyway.reports.frontier_scope import scope_sections
 from everyway.reports.frontier_table import cell, columns, footnotes
@@ -266,3 +267,18 @@ def test_a_bug_that_needs_an_endless_counter_says_so():
         'Bug found: "never gives up" is broken without faults, provided that the counter has no end.',
         ["if the counter has an end, check with only --max-states 100M"],
     )
+
+
+def test_a_pass_says_what_else_was_tried_however_much_it_assumes():
+    found = search(Careful())
+    assumed = tuple(assumption("faults-restricted", f"rule {number}") for number in range(4))
+    found = evolve(found, grown={"workers": 4}, has_mixed_faults=True, findings=assumed)
+    sections = scope_sections(found, is_bound_in_title=True, is_verbose=False)
+    assert sections["assumes"][-4:] == [one.text for one in assumed]
+    assert sections["also tried"] == ["mixed faults, and up to 4 workers; no bug found"]
+
+
+def test_a_problem_with_the_journal_follows_the_other_notices(unfinished):
+    notice = Finding("fault-never-spent", "losses cannot occur")
+    answer = answer_of(evolve(unfinished, findings=(notice,), journal_problem="the disk is full"))
+    assert answer.notice_texts() == answer.notice_lines([]) == ["losses cannot occur", "the disk is full"]
