@@ -9,6 +9,7 @@ from designs.design import DESIGNS
 from everyway import check
 from everyway.answer.answer import answer_of
 from everyway.answer.caveats import select, wording
+from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.language.finding import REQUESTS_MERGED, assumption
 from everyway.language.finding_kinds import Claim
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -45,7 +46,13 @@ def test_each_claim_has_its_caveats(claim, expected):
     every = ["timer-order", "timeout-held", "copy-withheld", "fair-repairs", "weak-fairness"]
     caveats = [assumption(code, f"the text of {code}") for code in every]
     assert [caveat.code for caveat in select(caveats, [claim])] == expected
-    assert select(caveats * 2, None) == caveats
+    assert select(caveats, None) == caveats
+
+
+def test_each_assumption_is_stated_once():
+    report = check(TwoPhaseCommit(), "agreement", crashes=1)
+    repeated = evolve(report, findings=(*report.assumptions, *report.findings))
+    assert [one.code for one in repeated.assumptions] == ["timeouts-late", "copy-withheld"]
 
 
 def test_an_assumption_of_an_unknown_kind_is_always_stated():
@@ -66,5 +73,5 @@ def test_the_rules_of_a_timed_pass_are_findings_that_do_not_warn():
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         report = assert_holds(FLUSH["Right"](), FLUSH["promises"], losses=1)
-    assert [finding.code for finding in report.assumptions] == ["ideal-time", "no-pauses"]
+    assert [finding.code for finding in assumptions(report.findings)] == ["ideal-time", "no-pauses"]
     assert "assumes: no process pauses" in repr(report)
