@@ -23,7 +23,6 @@ from typer.testing import CliRunner
 
 from everyway.claims import CLAIMS, SYSTEMS, Claim
 from everyway.claims.claim import Ruling
-from everyway.claims.references import REFERENCES
 from everyway.cli.program import app
 from everyway.docs import state_counts
 from everyway.docs.library_page import library_page
@@ -50,8 +49,8 @@ def claims_page() -> str:
     for system in dict.fromkeys(claim.system for claim in disputed):
         rows = [_claim_row(claim) for claim in disputed if claim.system == system]
         blocks += [f"## {SYSTEMS[system]}", table(("claim", "ruling", "`everyway claims ...`"), rows)]
-    references = "\n".join(f"- {citation}: {title}" for citation, title in REFERENCES.items())
-    return "\n\n".join([*blocks, "## References", "The command cites these papers.", references]) + "\n"
+    blocks.append("`everyway/claims/references.py` has the titles of the papers that the command cites.")
+    return "\n\n".join(blocks) + "\n"
 
 
 def _claim_row(claim: Claim) -> tuple[str, str, str]:
@@ -81,7 +80,7 @@ PICTURES = {
     "lease-pause": "check lease-lock --variant timed-no-fencing --pauses 1 -p no-stale-write",
     "proof-adopt-any": "prove paxos --variant adopt-any",
     "row": "check backend.py:Row --max-states 1000",
-    "cron": "check backend.py:Cron --max-states 1000",
+    "cron": "check examples/cron/cron.py --crashes 0",
     "late-close": "check disks.py:Sessions --crashes 0",
     "cache": "check backend.py:Cache --max-states 1000",
 }

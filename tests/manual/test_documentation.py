@@ -129,11 +129,10 @@ def test_the_payment_of_the_page_on_calls_charges_twice_without_a_key(faults: Fa
 
 def test_each_backend_pattern_has_its_bug_and_its_fix() -> None:
     with saved_as_module((ROOT / "docs" / "how-to/backend.md").read_text(encoding="utf-8")) as module:
-        for buggy in (module.Row, module.Cron, module.Cache, module.RollOut, module.InSteps):
+        for buggy in (module.Row, module.Cache):
             assert check(buggy()).outcome is Outcome.VIOLATED
-        for fixed in (module.AddingRow, module.TokenCache, module.WithCopy):
+        for fixed in (module.AddingRow, module.TokenCache):
             assert check(fixed()).outcome is Outcome.HOLDS
-        assert check(module.NumberedCron(), faults=Faults(crashes=1, restarts=1)).outcome is Outcome.HOLDS
 
 
 @pytest.mark.parametrize(

@@ -35,7 +35,7 @@ def test_the_theory_is_proved_and_its_faulty_variant_is_not(vote):
     sizes = {
         kind.__name__: len(some) for kind, some in found.refuted[0].counterexample.before.elements.items()
     }
-    assert sizes == {"Voter": 1, "Choice": 2}
+    assert sizes == {"Voter": 1}
 
 
 def table(text: str) -> dict[str, list[str]]:

@@ -11,7 +11,7 @@ import pytest
 PAGE = (Path(__file__).resolve().parent.parent.parent / "docs" / "how-to/theories.md").read_text(
     encoding="utf-8"
 )
-(EXAMPLE,) = re.findall(r"```python\n(.*?)```", PAGE.partition("## Bridges")[2], re.S)
+EXAMPLE = "\n\n".join(re.findall(r"```python\n(.*?)```", PAGE, re.S))
 
 
 def squeezed(words: str) -> str:

@@ -1,4 +1,10 @@
-"""Steps as columns of arrays, and how they are found for a block of states, with sleep sets."""
+"""Steps as columns of arrays, and how they are found for a block of states, with sleep sets.
+
+Suppose that step a of node i first reached state t from s, and that step b sleeps in t (``docs/internals/engine.md``
+has the rule). Step a changed only i and its channels, so b was enabled in s, and led to some state u. As b precedes a
+in the step order, u was found before t. The steps commute, even on a queue, so a leads from u to the skipped successor.
+Hence the earliest predecessor of a state never skips it: no state is missed, and traces are unchanged.
+"""
 
 from __future__ import annotations
 
