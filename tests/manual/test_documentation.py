@@ -264,7 +264,7 @@ def test_every_link_has_a_target() -> None:
         *ROOT.glob("*.md"),
         *(ROOT / "docs").rglob("*.md"),
         *(ROOT / "benchmarks").glob("*.md"),
-        *(ROOT / folder / "README.md" for folder in ("counterexamples", "invariants", "models")),
+        *ROOT.glob("*/README.md"),
     ]:
         text = document.read_text(encoding="utf-8")
         for target, fragment in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", text):
@@ -304,7 +304,8 @@ def test_the_readme_of_the_invariants_has_every_module_with_its_guarantee():
     assert dict(re.findall(r"\((\w+)\.py\) \| (.*) \|", text)) == MODULES
 
 
-def test_the_map_of_the_package_has_every_folder():
-    text = (ROOT / "everyway/README.md").read_text(encoding="utf-8")
-    folders = {path.parent.name for path in ROOT.glob("everyway/*/__init__.py")}
-    assert folders <= set(re.findall(r"`(\w+)/`", text))
+def test_the_map_of_the_tests_has_every_folder_that_is_not_named_after_a_package():
+    text = (ROOT / "tests/README.md").read_text(encoding="utf-8")
+    folders = {path.parent.name for path in ROOT.glob("tests/*/*.py")}
+    packages = {path.parent.name for path in (ROOT / "everyway").glob("**/__init__.py")} | set(TOP_FOLDERS)
+    assert folders - packages <= set(re.findall(r"`(\w+)/`", text))
