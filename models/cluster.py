@@ -421,7 +421,7 @@ class StatefulLazy(Stateful):
     server_class = HastyServer
 
 
-class AsNoted(StatefulLazy):
+class Textbook(StatefulLazy):
     """As commonly taught: all servers run the same service, with no rule for keeping their data consistent."""
 
     variant = "as-noted"
@@ -641,3 +641,6 @@ class Impartial(LoadShedding):
 
     variant = "impartial"
     gateway_class = ImpartialGateway
+
+
+AsNoted = Textbook  # the name in tests and checkpoints that were stored before 0.19

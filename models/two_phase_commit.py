@@ -272,7 +272,7 @@ class SilentParticipant(Participant):
     recover = REMOVED
 
 
-class AsNoted(TwoPhaseCommit):
+class Textbook(TwoPhaseCommit):
     """As commonly taught: there are no timeouts, retries or recovery."""
 
     variant = "as-noted"
@@ -446,3 +446,6 @@ class Timed(TwoPhaseCommit):
     def promises(self) -> Iterable[Property]:
         in_time = commit_promises.decided_in_time(self.participants)
         return [atomic_commit.agreement, in_time, atomic_commit.commit_is_possible]
+
+
+AsNoted = Textbook  # the name in tests and checkpoints that were stored before 0.19

@@ -38,7 +38,7 @@ def test_leader_and_workers():
 
 
 def test_split_brain():
-    assert_violated(split_brain.AsNoted(), "smaller stops")
+    assert_violated(split_brain.Textbook(), "smaller stops")
 
 
 def test_clusters():
@@ -62,8 +62,8 @@ def test_two_phase_commit():
     assert_violated("2pc", "non-blocking", crashes=1, length=2)
     assert_holds("2pc", "agreement", crashes=1)
     assert_violated("2pc", a_commit_reaches_somebody, crashes="1:C", length=5)
-    assert_violated(two_phase_commit.AsNoted(), "non-blocking", crashes=1, length=2)
-    assert_violated(two_phase_commit.AsNoted(), "non-blocking", losses="1:commit")
+    assert_violated(two_phase_commit.Textbook(), "non-blocking", crashes=1, length=2)
+    assert_violated(two_phase_commit.Textbook(), "non-blocking", losses="1:commit")
     assert_holds("2pc", "non-blocking", losses="1:commit")
     assert_holds("2pc", "commit validity", crashes=1)
 
@@ -71,10 +71,10 @@ def test_two_phase_commit():
 def test_three_phase_commit():
     assert_holds("3pc", ["agreement", "non-blocking"], crashes=1)
     assert_violated("3pc", "agreement", partitions=1)
-    assert_violated(three_phase_commit.AsNoted(), "agreement", losses="1:abort")
-    assert_violated(three_phase_commit.AsNoted(), "non-blocking", crashes=1, length=2)
+    assert_violated(three_phase_commit.Textbook(), "agreement", losses="1:abort")
+    assert_violated(three_phase_commit.Textbook(), "non-blocking", crashes=1, length=2)
     split = phases(C="ABORTED", P1="COMMITTED", P2="ABORTED")
-    assert_holds(three_phase_commit.AsNoted(), split, premature=1)
+    assert_holds(three_phase_commit.Textbook(), split, premature=1)
 
 
 def test_acid():
@@ -83,19 +83,19 @@ def test_acid():
 
 
 def test_local_message_table():
-    assert_holds(outbox.AsNoted(orders=1), "eventual", losses=1)
-    assert_violated(outbox.AsNoted(orders=1), "exactly once", losses=1)
+    assert_holds(outbox.Textbook(orders=1), "eventual", losses=1)
+    assert_violated(outbox.Textbook(orders=1), "exactly once", losses=1)
 
 
 def test_paxos():
-    assert_violated(paxos.AsNoted(learners=0), "a value is chosen")
+    assert_violated(paxos.Textbook(learners=0), "a value is chosen")
     assert_violated(paxos.IgnoreHighest(learners=0), "agreement")
     assert_holds(paxos.Paxos(learners=0), ["agreement", paxos.a_chosen_value_is_adopted], crashes=0)
     assert_violated("duel", "something is accepted")
 
 
 def test_raft():
-    assert_violated(raft.AsNoted(), "election safety", length=6)
+    assert_violated(raft.Textbook(), "election safety", length=6)
     assert_holds(raft.Raft(entries=0), [raft.a_vote_is_split, raft.can_elect], crashes=0)
     assert_violated(raft.Raft(terms=1), raft.all_equal_at_commit, length=6)
     assert_violated(raft.NoUpToDateCheck(), "leader completeness", length=9)

@@ -35,11 +35,11 @@ from everyway.models.cluster import Cluster, Hybrid, Split, Stateful, StatefulLa
 from everyway.models.leader_workers import Assign, Backup, BackupFenced, Idempotent, LeaderWorkers, StateLost
 from everyway.models.split_brain import (
     AnonymousElection,
-    AsNoted,
     Election,
     NoRule,
     SplitBrain,
     Suicide,
+    Textbook,
     TieBreak,
 )
 
@@ -542,8 +542,8 @@ PEERS = (
         (
             holds(SplitBrain(members=5), split_brain.smaller_stops, slow=True),
             holds(SplitBrain(members=4), split_brain.smaller_stops),
-            holds(AsNoted(members=3), split_brain.smaller_stops),
-            violated(AsNoted(members=4), split_brain.smaller_stops, "an even split", length=5),
+            holds(Textbook(members=3), split_brain.smaller_stops),
+            violated(Textbook(members=4), split_brain.smaller_stops, "an even split", length=5),
             holds(TieBreak(members=4), split_brain.smaller_stops, "the half with N1 continues"),
         ),
         "Gifford 1979; Davidson et al. 1985",
@@ -609,7 +609,7 @@ PEERS = (
         "This happens unless a change is replicated everywhere before it is acknowledged.",
         (
             violated(StatefulLazy(), cluster.reads_are_fresh, "asynchronous replication", length=6),
-            violated(cluster.AsNoted(), cluster.reads_are_fresh, length=6),
+            violated(cluster.Textbook(), cluster.reads_are_fresh, length=6),
             holds(Stateful(), cluster.reads_are_fresh, "synchronous replication"),
             reachable(Stateful(), cluster.a_new_value_is_read),
         ),

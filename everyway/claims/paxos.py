@@ -15,7 +15,6 @@ from everyway.models.paxos import (
     AcceptUnchecked,
     AdoptLowest,
     AnyFree,
-    AsNoted,
     ForgetOnCrash,
     HalfQuorum,
     IgnoreHighest,
@@ -31,6 +30,7 @@ from everyway.models.paxos import (
     Proposal,
     ReuseNumber,
     SharedNumber,
+    Textbook,
     agreement,
     chosen,
     quorum,
@@ -309,9 +309,9 @@ CLAIMS = (
         "It must be 'at least'. Otherwise the majority that promised a number refuses it, and nothing is "
         "ever chosen.",
         (
-            unreachable(AsNoted(), paxos.a_value_is_chosen),
-            unreachable(AsNoted(proposers=3, learners=0), paxos.a_value_is_chosen),
-            holds(AsNoted(), agreement, "nothing is chosen"),
+            unreachable(Textbook(), paxos.a_value_is_chosen),
+            unreachable(Textbook(proposers=3, learners=0), paxos.a_value_is_chosen),
+            holds(Textbook(), agreement, "nothing is chosen"),
         ),
         "Lamport 2001, section 2.2",
     ),

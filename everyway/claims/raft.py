@@ -12,12 +12,12 @@ from everyway.language import Action, System, Timing, World, at_most
 from everyway.models import raft, raft_membership
 from everyway.models.raft import (
     TURNS,
-    AsNoted,
     CommitOldTerms,
     HeartbeatTimer,
     NotesLog,
     NoUpToDateCheck,
     Raft,
+    Textbook,
     VolatileLog,
     VolatileVote,
     WithoutTerms,
@@ -173,7 +173,7 @@ CLAIMS = (
         "A reply is not a vote. There is at most one leader per term only if each server grants one vote "
         "per term.",
         (
-            violated(AsNoted(**ELECTION), raft.election_safety, "any reply counts", length=6),
+            violated(Textbook(**ELECTION), raft.election_safety, "any reply counts", length=6),
             violated(WithoutTerms(**ELECTION), raft.election_safety, "votes, but no terms", length=6),
             violated(
                 VolatileVote(**ELECTION), raft.election_safety, "a vote is not on disk", length=7, **RESTART

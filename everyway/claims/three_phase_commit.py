@@ -22,7 +22,6 @@ from everyway.language import Action, Event, Faults, Kind, Observer, World, at_m
 from everyway.models import two_phase_commit
 from everyway.models.commit_promises import decided_in_time, decision_stability
 from everyway.models.three_phase_commit import (
-    AsNoted,
     AsNotedAbort,
     Binding,
     CanCommit,
@@ -30,6 +29,7 @@ from everyway.models.three_phase_commit import (
     Participant,
     Phase,
     Policy,
+    Textbook,
     ThreePhaseCommit,
     Timed,
     Yes,
@@ -109,7 +109,7 @@ class TimeoutSeen(Observer):
         return TimeoutSeen(fired=True) if is_timeout else self
 
 
-class Watched(AsNoted):
+class Watched(Textbook):
     """The textbook variant, with an observer of timeouts."""
 
     def observers(self) -> dict[str, Observer]:
@@ -181,7 +181,7 @@ CLAIMS = (
         "and accurate timeouts.",
         (
             violated(
-                AsNoted(2),
+                Textbook(2),
                 yes_voters_can_decide,
                 "no timeout before PreCommit",
                 length=2,
@@ -215,8 +215,8 @@ CLAIMS = (
         "What matters is the buffer state, in which all are known to have voted yes. A vote that can be "
         "withdrawn does not provide it.",
         (
-            violated(AsNoted(2), ready_means_that_all_voted_yes),
-            violated(AsNoted(2), agreement, length=8, timeouts="early"),
+            violated(Textbook(2), ready_means_that_all_voted_yes),
+            violated(Textbook(2), agreement, length=8, timeouts="early"),
             holds(Binding(2), ready_means_that_all_voted_yes, "a binding yes", timeouts="early"),
             holds(ThreePhaseCommit(2), ready_means_that_all_voted_yes, crashes=2),
         ),
@@ -228,7 +228,7 @@ CLAIMS = (
         Ruling.DEFINITION,
         "This holds in every variant.",
         (
-            holds(AsNoted(2), an_inquiry_is_answered_yes_or_no, crashes=1),
+            holds(Textbook(2), an_inquiry_is_answered_yes_or_no, crashes=1),
             holds(ThreePhaseCommit(2), an_inquiry_is_answered_yes_or_no, crashes=1),
         ),
         "Skeen 1981; Bernstein et al. 1987, section 7.5",
@@ -240,7 +240,7 @@ CLAIMS = (
         "True of the protocol as commonly taught. Skeen's protocol commits without a participant that falls "
         "silent after voting yes.",
         (
-            holds(AsNoted(2), the_coordinator_aborts, **PARTICIPANT_CRASHES),
+            holds(Textbook(2), the_coordinator_aborts, **PARTICIPANT_CRASHES),
             holds(ThreePhaseCommit(2), the_coordinator_aborts, "a participant votes no"),
             violated(
                 ThreePhaseCommit(2), the_coordinator_aborts, "silent after voting yes", **PARTICIPANT_CRASHES
@@ -254,8 +254,8 @@ CLAIMS = (
         Ruling.DEFINITION,
         "In the variants without a termination protocol, a precommitted participant does.",
         (
-            holds(AsNoted(2), who_is_ready_and_times_out_commits, timeouts="early"),
-            reachable(AsNoted(2), committed_alone, timeouts="early"),
+            holds(Textbook(2), who_is_ready_and_times_out_commits, timeouts="early"),
+            reachable(Textbook(2), committed_alone, timeouts="early"),
         ),
         "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),
@@ -265,7 +265,7 @@ CLAIMS = (
         Ruling.POSSIBLE,
         "An early timeout is enough. So is an accurate one, if the coordinator crashed during a broadcast.",
         (
-            violated(AsNoted(2), agreement, length=8, timeouts="early"),
+            violated(Textbook(2), agreement, length=8, timeouts="early"),
             violated(
                 Binding(2),
                 agreement,
@@ -275,7 +275,7 @@ CLAIMS = (
             ),
             holds(Watched(2), conflicts_come_from_timeouts, timeouts="early"),
             holds(
-                AsNoted(2),
+                Textbook(2),
                 agreement,
                 timeouts="never",
                 losses=1,
@@ -298,8 +298,8 @@ CLAIMS = (
         Ruling.POSSIBLE,
         "This needs an early timeout or a lost reply.",
         (
-            violated(AsNoted(2), agreement_despite_a_late_abort, premature=1),
-            reachable(AsNoted(2), the_abort_came_too_late, "an acknowledgement is lost", losses=1),
+            violated(Textbook(2), agreement_despite_a_late_abort, premature=1),
+            reachable(Textbook(2), the_abort_came_too_late, "an acknowledgement is lost", losses=1),
         ),
         "Skeen 1981; Bernstein et al. 1987, section 7.5",
     ),

@@ -62,7 +62,7 @@ ACID = (
         "Two-phase commit alone gives no isolation. Locking prepared items is not enough: readers must take "
         "locks too.",
         (
-            violated(acid.AsNoted(), acid.no_fractured_read, "two-phase commit alone"),
+            violated(acid.Textbook(), acid.no_fractured_read, "two-phase commit alone"),
             violated(OnlyPreparedLocked(), acid.no_fractured_read, "prepared items are locked"),
             holds(Acid(), acid.no_fractured_read, "strict two-phase locking", **CRASH_AND_RESTART),
             holds(Acid(readers=2), acid.no_fractured_read, slow=True),
@@ -88,7 +88,7 @@ ACID = (
         "The reader locks one server and the writer the other. The coordinator's timeout breaks the deadlock.",
         (
             reachable(Acid(), acid.a_distributed_deadlock),
-            unreachable(acid.AsNoted(), acid.a_distributed_deadlock, "without locks"),
+            unreachable(acid.Textbook(), acid.a_distributed_deadlock, "without locks"),
             violated(NoTimeOut(), acid.reads_end, "without a timeout"),
             holds(Acid(), acid.reads_end),
         ),
@@ -113,7 +113,7 @@ OUTBOX = (
         "The local transaction guarantees that the message is written.",
         Ruling.TRUE,
         "True if and only if the local transaction commits.",
-        (holds(outbox.AsNoted(), outbox.row_iff_message, **CRASH_AND_RESTART),),
+        (holds(outbox.Textbook(), outbox.row_iff_message, **CRASH_AND_RESTART),),
         "Pritchett 2008; Helland 2007",
     ),
     make_claim(
@@ -123,8 +123,8 @@ OUTBOX = (
         "A message is always on some disk, provided that success means that the broker has confirmed a "
         "durable write.",
         (
-            holds(outbox.AsNoted(), outbox.no_loss, **CRASH_AND_RESTART),
-            holds(outbox.AsNoted(), outbox.no_loss, losses=1),
+            holds(outbox.Textbook(), outbox.no_loss, **CRASH_AND_RESTART),
+            holds(outbox.Textbook(), outbox.no_loss, losses=1),
             violated(DeleteFirst(), outbox.no_loss, "deleted before it is published"),
             violated(AcknowledgeFirst(), outbox.no_loss, "acknowledged before it is processed"),
             violated(VolatileBroker(), outbox.no_loss, "the broker has it in memory", **CRASH_AND_RESTART),
@@ -138,7 +138,7 @@ OUTBOX = (
         "The message is written with the row. Publishing before the commit may announce an order that is "
         "rolled back.",
         (
-            holds(outbox.AsNoted(), outbox.no_phantom, **CRASH_AND_RESTART),
+            holds(outbox.Textbook(), outbox.no_phantom, **CRASH_AND_RESTART),
             violated(BrokerFirst(), outbox.no_phantom, "published, then committed"),
         ),
         "Pritchett 2008; Helland 2007",
@@ -149,8 +149,8 @@ OUTBOX = (
         Ruling.CONDITIONAL,
         "True if the broker stores messages on disk, and the consumer acknowledges them only after processing.",
         (
-            holds(outbox.AsNoted(), outbox.eventual, **CRASH_AND_RESTART),
-            holds(outbox.AsNoted(), outbox.eventual, losses=1),
+            holds(outbox.Textbook(), outbox.eventual, **CRASH_AND_RESTART),
+            holds(outbox.Textbook(), outbox.eventual, losses=1),
             holds(Outbox(), outbox.eventual, crashes=2, restarts=2, slow=True),
             violated(AcknowledgeFirst(), outbox.eventual, "acknowledged first", **CONSUMER),
             violated(DeleteFirst(), outbox.eventual, "deleted first", **PRODUCER),
@@ -158,7 +158,7 @@ OUTBOX = (
                 VolatileBroker(), outbox.eventual, "the broker loses messages in a crash", **CRASH_AND_RESTART
             ),
             violated(DatabaseFirst(), outbox.eventual, "no table: commits, then publishes", **PRODUCER),
-            reachable(outbox.AsNoted(), outbox.everything_is_carried_out),
+            reachable(outbox.Textbook(), outbox.everything_is_carried_out),
         ),
         "Pritchett 2008; Helland 2007",
     ),
@@ -184,8 +184,8 @@ OUTBOX = (
         "A duplicate is processed twice, unless the consumer records each message in the same transaction "
         "as its effect.",
         (
-            violated(outbox.AsNoted(), outbox.exactly_once, **CONSUMER),
-            violated(outbox.AsNoted(relays=2), outbox.exactly_once),
+            violated(outbox.Textbook(), outbox.exactly_once, **CONSUMER),
+            violated(outbox.Textbook(relays=2), outbox.exactly_once),
             violated(
                 NotedSeparately(), outbox.exactly_once, "recorded in a separate transaction", **CONSUMER
             ),
@@ -202,10 +202,10 @@ OUTBOX = (
         Ruling.CONDITIONAL,
         "True with one relay, no crashes and no early timeouts. A second relay may reorder messages.",
         (
-            holds(outbox.AsNoted(), outbox.in_order, losses=1),
-            violated(outbox.AsNoted(), outbox.in_order, length=20, **BROKER),
-            violated(outbox.AsNoted(relays=2), outbox.in_order, length=22),
-            violated(outbox.AsNoted(), outbox.in_order, "published again too early", premature=1),
+            holds(outbox.Textbook(), outbox.in_order, losses=1),
+            violated(outbox.Textbook(), outbox.in_order, length=20, **BROKER),
+            violated(outbox.Textbook(relays=2), outbox.in_order, length=22),
+            violated(outbox.Textbook(), outbox.in_order, "published again too early", premature=1),
         ),
         "Pritchett 2008; Helland 2007",
     ),

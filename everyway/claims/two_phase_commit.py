@@ -29,7 +29,6 @@ from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import (
     Abort,
     AbortAfterYes,
-    AsNoted,
     Commit,
     CommitAfterYes,
     CommitOnMajority,
@@ -40,6 +39,7 @@ from everyway.models.two_phase_commit import (
     Participant,
     ParticipantLogLost,
     Phase,
+    Textbook,
     TwoPhaseCommit,
     Yes,
     a_commit_reaches_somebody,
@@ -338,7 +338,7 @@ CLAIMS = (
             ),
             holds(TwoPhaseCommit(2), agreement, timeouts="early"),
             holds(TwoPhaseCommit(3), agreement, crashes=1),
-            holds(AsNoted(2), agreement, losses=1, crashes=1),
+            holds(Textbook(2), agreement, losses=1, crashes=1),
             holds(
                 TwoPhaseCommit(2),
                 implements(TransactionCommit(["P1", "P2"]), as_transaction_commit),
@@ -447,7 +447,7 @@ CLAIMS = (
         "prepared too.",
         (
             violated(TwoPhaseCommit(2), non_blocking, length=2, **COORDINATOR_CRASHES),
-            violated(AsNoted(2), yes_voters_can_decide, "no timeouts", length=2, **COORDINATOR_CRASHES),
+            violated(Textbook(2), yes_voters_can_decide, "no timeouts", length=2, **COORDINATOR_CRASHES),
             violated(
                 Cooperative(2), non_blocking, "cooperative termination", length=4, **COORDINATOR_CRASHES
             ),
@@ -531,7 +531,7 @@ CLAIMS = (
             reachable(TwoPhaseCommit(2), partial_commit, "while messages are in flight", length=6),
             holds(TwoPhaseCommit(2), no_commit_stays_partial, "a loss, with retries", losses=1),
             violated(NoRetry(2), no_commit_stays_partial, "a loss, without retries", losses=1),
-            violated(AsNoted(2), no_commit_stays_partial, losses=1),
+            violated(Textbook(2), no_commit_stays_partial, losses=1),
         ),
         "Gray & Lamport 2006, section 3",
     ),

@@ -6,7 +6,7 @@ import pytest
 
 from everyway import UsageError, check, climb, simulate
 from everyway.invariants import atomic_commit
-from everyway.models.two_phase_commit import AsNoted, TwoPhaseCommit
+from everyway.models.two_phase_commit import Textbook, TwoPhaseCommit
 from everyway.testing import assert_holds, assert_survives, assert_violated
 
 
@@ -22,7 +22,7 @@ from everyway.testing import assert_holds, assert_survives, assert_violated
 )
 def test_a_name_or_class_takes_a_variant_and_parameters(subject, function, options):
     found = function(subject, "agreement", variant="textbook", participants=1, **options)
-    assert found.check.system.protocol == AsNoted(participants=1)
+    assert found.check.system.protocol == Textbook(participants=1)
 
 
 @pytest.mark.parametrize(

@@ -135,6 +135,14 @@ def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, na
     assert result(report) == result(fresh)
 
 
+@pytest.mark.usefixtures("without_explanations")
+def test_a_checkpoint_that_names_the_former_class_of_the_textbook_variant_begins_again(everyway, stored):
+    report = run(everyway, "resume", stored("0.18/renamed-class"))
+    assert "cannot be continued" in report["statistics"]["checkpoint_error"]
+    words = "3pc --variant textbook --crashes 1 --property agreement"
+    assert result(report) == result(run_fresh(everyway, *words.split()))
+
+
 @pytest.mark.parametrize("release", [one for one in since("0.3") if one not in since("0.18")])
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_with_a_partition_begins_again_because_it_lacks_the_drops(everyway, stored, release):

@@ -64,7 +64,7 @@ def test_a_harmless_difference_is_passed_over():
 
 
 def test_raft_does_not_grant_the_second_vote():
-    trace = counterexample(raft.AsNoted(), "election-safety")
+    trace = counterexample(raft.Textbook(), "election-safety")
     assert trace.divergence.note == "In the standard protocol, S2 ignores this request-vote."
 
 
@@ -80,12 +80,12 @@ def test_paxos_marks_the_prepare_request_that_overwrites_a_chosen_value():
 
 
 def test_the_note_has_the_name_of_the_standard_step():
-    trace = counterexample(outbox.AsNoted(orders=1), "exactly-once", losses=1)
+    trace = counterexample(outbox.Textbook(orders=1), "exactly-once", losses=1)
     assert trace.divergence.note == "In the standard protocol, C skips 1."
 
 
 def test_the_note_tells_a_deferred_message_from_an_ignored_one():
-    trace = counterexample(acid.AsNoted(), "no-fractured-read")
+    trace = counterexample(acid.Textbook(), "no-fractured-read")
     assert trace.divergence.note == "In the standard protocol, S2 makes this read wait."
 
 

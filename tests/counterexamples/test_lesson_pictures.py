@@ -23,7 +23,7 @@ def text_of(trace):
 
 
 def test_split_brain_has_two_sides_and_marks_the_split_and_both_leaders():
-    trace = run_of(split_brain.AsNoted(), "smaller stops")
+    trace = run_of(split_brain.Textbook(), "smaller stops")
     layout = lay_out_picture(trace)
     assert list(layout.columns) == ["N1", "N2", "N3", "N4"]
     assert [side.nodes for side in layout.partition_sides] == [("N1", "N2"), ("N3", "N4")]
@@ -45,9 +45,9 @@ def test_a_modelled_network_is_drawn_with_crashes_and_restarts():
     ("model", "promise", "faults", "texts"),
     [
         (duel.Numbered(), "somebody prevails", {}, ["(it has promised 2)", "(it has promised 3)"]),
-        (paxos.AsNoted(proposers=1, learners=0), "can finish", {}, ["1 > 1", "no crashes"]),
+        (paxos.Textbook(proposers=1, learners=0), "can finish", {}, ["1 > 1", "no crashes"]),
         (
-            three_phase_commit.AsNoted(),
+            three_phase_commit.Textbook(),
             "agreement",
             {"premature": 1},
             ["too soon", "no other early timeouts"],
@@ -72,7 +72,7 @@ def test_a_picture_has_the_facts_of_its_lesson(model, promise, faults, texts):
 
 
 def test_strict_paxos_marks_the_step_whose_proposal_is_refused():
-    trace = run_of(paxos.AsNoted(proposers=1, learners=0), "can finish")
+    trace = run_of(paxos.Textbook(proposers=1, learners=0), "can finish")
     [(number, lines)] = lay_out_picture(trace).notes.items()
     assert number == 6
     assert " ".join(lines).endswith("accept.proposal.number > self.promised is false: 1 > 1.")
@@ -80,7 +80,7 @@ def test_strict_paxos_marks_the_step_whose_proposal_is_refused():
 
 
 def test_the_fractured_read_has_the_late_commit():
-    layout = lay_out_picture(run_of(acid.AsNoted(), "no fractured read"))
+    layout = lay_out_picture(run_of(acid.Textbook(), "no fractured read"))
     assert [(group.step, group.text) for group in layout.stopped] == [(10, "commit to S2 is still in flight")]
 
 

@@ -65,7 +65,7 @@ def test_two_phase_commit_without_faults():
 
 
 def test_the_timeouts_of_textbook_3pc_contradict_each_other_and_need_a_fault():
-    coordinator, participant = role_diagram(three_phase_commit.AsNoted(), losses=1).machines
+    coordinator, participant = role_diagram(three_phase_commit.Textbook(), losses=1).machines
     assert ("precommitted", "timeout / Abort", "aborted") in arrows(coordinator, needs_fault=True)
     assert arrows(participant, needs_fault=True) == {("precommitted", "timeout", "committed")}
 

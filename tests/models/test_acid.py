@@ -36,4 +36,4 @@ def test_a_variant_fails(variant, prop, length, faults):
 
 
 def test_a_single_server_has_no_fractured_reads():
-    assert_holds(acid.AsNoted(servers=1), acid.no_fractured_read)
+    assert_holds(acid.Textbook(servers=1), acid.no_fractured_read)

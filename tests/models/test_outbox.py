@@ -53,7 +53,7 @@ def test_as_noted_violates_only_exactly_once_under_one_fault(fault, length):
 
 
 def test_crashes_relays_and_premature_timeouts_reorder_messages():
-    assert_holds(outbox.AsNoted(), outbox.in_order, losses=1)
-    assert_violated(outbox.AsNoted(), outbox.in_order, length=20, **CRASH)
-    assert_violated(outbox.AsNoted(relays=2), outbox.in_order, length=22)
-    assert_violated(outbox.AsNoted(), outbox.in_order, premature=1, length=19)
+    assert_holds(outbox.Textbook(), outbox.in_order, losses=1)
+    assert_violated(outbox.Textbook(), outbox.in_order, length=20, **CRASH)
+    assert_violated(outbox.Textbook(relays=2), outbox.in_order, length=22)
+    assert_violated(outbox.Textbook(), outbox.in_order, premature=1, length=19)

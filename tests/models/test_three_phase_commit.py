@@ -22,12 +22,12 @@ from everyway.invariants.atomic_commit import (
 )
 from everyway.models import three_phase_commit
 from everyway.models.three_phase_commit import (
-    AsNoted,
     AsNotedAbort,
     Binding,
     Participant,
     Phase,
     Survivor,
+    Textbook,
     ThreePhaseCommit,
 )
 from everyway.testing import assert_holds, assert_violated
@@ -256,11 +256,11 @@ def test_3pc_partition_breaks_agreement_among_participants_too():
 @pytest.mark.slow
 def test_3pc_nonblocking_as_noted():
     """A default commit does not unblock waiting participants, and a default abort violates agreement."""
-    as_noted = verdict(AsNoted(2), non_blocking, **COORDINATOR_CRASHES)
+    as_noted = verdict(Textbook(2), non_blocking, **COORDINATOR_CRASHES)
     assert as_noted.outcome is VIOLATED
     assert as_noted.length == 1  # no vote was requested yet
     world = after(
-        system(AsNoted(2), **COORDINATOR_CRASHES),
+        system(Textbook(2), **COORDINATOR_CRASHES),
         "C: ask for votes but crashes before sending can-commit to P2",
         "P1 receives can-commit from C: vote yes",
     )
@@ -316,4 +316,4 @@ def test_3pc_promises_are_what_a_check_decides_by_default():
 
 
 def test_a_textbook_participant_does_not_refuse_a_pre_commit_that_it_has_acknowledged():
-    assert_holds(AsNoted(), "agreement", duplicates=1)
+    assert_holds(Textbook(), "agreement", duplicates=1)

@@ -21,7 +21,6 @@ from everyway.invariants.atomic_commit import (
 from everyway.models.two_phase_commit import (
     Abort,
     AbortAfterYes,
-    AsNoted,
     Commit,
     CommitAfterYes,
     Cooperative,
@@ -30,6 +29,7 @@ from everyway.models.two_phase_commit import (
     Participant,
     Phase,
     Prepare,
+    Textbook,
     TwoPhaseCommit,
 )
 from everyway.testing import assert_holds, assert_violated
@@ -112,7 +112,7 @@ def test_2pc_blocking():
         "C: ask for votes but crashes before sending prepare to P2",
         "P1 receives prepare from C: vote yes",
     ]
-    as_noted = verdict(AsNoted(2), non_blocking, crashes=at_most(1, "C"))
+    as_noted = verdict(Textbook(2), non_blocking, crashes=at_most(1, "C"))
     assert as_noted.outcome is VIOLATED
     assert as_noted.length == 1  # without timeouts, even a participant that has not voted is blocked
     assert as_noted.broken.nodes == ("P1", "P2")
@@ -184,9 +184,9 @@ def test_2pc_promises_are_what_a_check_decides_by_default():
 
 def test_2pc_messages_are_those_of_the_paper():
     """Without timeouts and inquiries there are five message types."""
-    seen = {type(e.message) for world in states(AsNoted(2)) for e in world.in_flight()}
+    seen = {type(e.message) for world in states(Textbook(2)) for e in world.in_flight()}
     assert {kind.__name__ for kind in seen} == {"Prepare", "Yes", "No", "Commit", "Abort"}
-    (start,) = system(AsNoted(2)).initial()
+    (start,) = system(Textbook(2)).initial()
     assert not start.in_flight(Prepare)
     assert isinstance(start["C"], Coordinator)
 

@@ -7,7 +7,6 @@ from everyway.models import duel
 from everyway.models.paxos import (
     Accept,
     AcceptOnce,
-    AsNoted,
     HalfQuorum,
     IgnoreHighest,
     Learner,
@@ -17,6 +16,7 @@ from everyway.models.paxos import (
     Prepare,
     Proposer,
     SharedNumber,
+    Textbook,
 )
 
 
@@ -89,7 +89,7 @@ class Unmoved(duel.Acceptor):
 
 
 MUTANTS = {
-    "paxos.agreement": [IgnoreHighest, AsNoted],
+    "paxos.agreement": [IgnoreHighest, Textbook],
     "paxos.validity": [Inventive],
     "paxos.stable": [IgnoreHighest],
     "paxos.learner-passive": [Voting],
@@ -101,7 +101,7 @@ MUTANTS = {
     "paxos.learned-is-chosen": [Credulous, Deaf],
     "paxos.acceptor-accepts-once": [AcceptOnce, Unilateral],
     "paxos.termination": [Faithful],
-    "paxos.termination-single-proposer": [Unmoved, AsNoted],
-    "paxos.can-finish": [AsNoted],
-    "paxos.tolerates-minority": [AsNoted],
+    "paxos.termination-single-proposer": [Unmoved, Textbook],
+    "paxos.can-finish": [Textbook],
+    "paxos.tolerates-minority": [Textbook],
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from everyway import REMOVED
 from everyway.models import gray_lamport
-from everyway.models.three_phase_commit import AsNoted
+from everyway.models.three_phase_commit import Textbook
 from everyway.models.two_phase_commit import (
     AbortAfterYes,
     CommitAfterYes,
@@ -55,7 +55,7 @@ MUTANTS = {
     "2pc.sync-blocking": [AbortAfterYes, Unwilling],
     "2pc.blocking": [AbortAfterYes],
     "2pc.all-block-forever": [Undecided, Unwilling],
-    "2pc.fundamental": [Unwilling, CommitOnMajority, AsNoted],
+    "2pc.fundamental": [Unwilling, CommitOnMajority, Textbook],
     "2pc.partial-commit-visible": [Hesitant],
     "2pc.one-failure-aborts": [CommitOnMajority, Unwilling],
     "2pc.abort-probability": [CommitOnMajority],

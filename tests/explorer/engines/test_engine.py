@@ -7,7 +7,7 @@ from everyway import Faults, Limits, Outcome, System, UsageError, check, possibl
 from everyway.explorer import Check, Exploration, explore
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.gray_lamport import TwoPhase
-from everyway.models.three_phase_commit import AsNoted
+from everyway.models.three_phase_commit import Textbook
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 ENGINES = ("auto", "reference")
@@ -50,8 +50,8 @@ def test_the_report_does_not_depend_on_the_engine(protocol, options):
 @pytest.mark.slow
 @every_engine
 def test_a_counterexample_is_replayed_whichever_engine_found_it(engine):
-    report = check(AsNoted(), faults=Faults(crashes=1), engine=engine, symmetry=False)
-    expected = check(AsNoted(), faults=Faults(crashes=1), engine="reference")
+    report = check(Textbook(), faults=Faults(crashes=1), engine=engine, symmetry=False)
+    expected = check(Textbook(), faults=Faults(crashes=1), engine="reference")
     assert report.outcome is Outcome.VIOLATED
     for verdict, other in zip(report.verdicts, expected.verdicts, strict=True):
         if verdict.path is not None:

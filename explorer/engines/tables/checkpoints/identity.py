@@ -42,7 +42,7 @@ def require_same_check(
     """Refuse a checkpoint of another model or other bounds, whatever version wrote it."""
     then, now = {"bound": {}, **contents["system"]}, identity(search)
     if (
-        then["class"].rpartition(".")[2] != now["class"].rpartition(".")[2]
+        _class_name(then["class"]) != _class_name(now["class"])
         or any(then[name] != now[name] for name in ("bound", "max_depth"))
         or budgets(then) != budgets(now)
         or (not is_upgraded and any(then[name] != now[name] for name in now.keys() - {"class", "alike"}))
@@ -67,6 +67,12 @@ def require_same_search(
         if not is_upgraded:
             raise _another_check(folder, contents)
         raise OutdatedError("another version of everyway wrote it, with another symmetry reduction")
+
+
+def _class_name(path: str) -> str:
+    """Return the name of a class without its module. Before 0.19, the library's ``Textbook`` was ``AsNoted``."""
+    module, _, name = path.rpartition(".")
+    return "Textbook" if name == "AsNoted" and module.startswith("everyway.models.") else name
 
 
 def _another_check(folder: Path, contents: Mapping[str, Any]) -> UsageError:
