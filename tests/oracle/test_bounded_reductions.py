@@ -7,7 +7,7 @@ import attrs
 import pytest
 from attrs import frozen
 from reducible_systems import collect, node_state, node_step, random_system
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN, assert_few_skips
 
 from everyway import (
     Message,
@@ -99,8 +99,11 @@ def compare(seed):
         for before, visit in zip(verdict.path, verdict.path[1:], strict=False):
             assert all(map(allows, before.state)), seed
             assert (visit.action, visit.state) in system.steps(before.state), seed
+    undecided = [
+        "undecided" for verdict in search.verdicts()[: len(targets)] if verdict.outcome is Outcome.UNKNOWN
+    ]
     if all(allows(node) for world in worlds for node in world):
-        return ["within the bound"]
+        return ["within the bound", *undecided]
     assert search.statistics.pruned, seed
     features = {
         "pruned": True,
@@ -109,7 +112,7 @@ def compare(seed):
         "observers": system.roster.observers,
         "late timeouts": system.has_late_timeouts,
     }
-    return [name for name, has_feature in features.items() if has_feature]
+    return [name for name, has_feature in features.items() if has_feature] + undecided
 
 
 @pytest.mark.slow
@@ -117,7 +120,10 @@ def compare(seed):
     "seeds", [range(30), pytest.param(range(30, 600), marks=CAMPAIGN)], ids=["few", "many"]
 )
 def test_it_covers_the_states_and_steps_of_the_reference(seeds):
-    features = Counter(feature for seed in seeds for feature in compare(seed))
+    results = [compare(seed) for seed in seeds]
+    assert_few_skips((result in (["too large"], ["refused"]) for result in results), 3 / 4)
+    assert_few_skips(("undecided" in result for result in results), 1 / 4)
+    features = Counter(feature for result in results for feature in result)
     assert features.keys() >= {"symmetry", "queues", "observers", "late timeouts"}
 
 

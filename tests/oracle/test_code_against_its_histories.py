@@ -7,6 +7,7 @@ from contextlib import suppress
 from unittest.mock import patch
 
 from attrs import frozen
+from hypothesis import assume
 from hypothesis import strategies as st
 from testkit.random_cases import tried
 
@@ -103,7 +104,6 @@ def test_merging_histories_preserves_the_outcomes(scripts, faults):
     plainly = outcomes(Played(scripts), faults)
     with patch.object(ProcessRun, "snapshot", lambda run: ((), frozenset({"anything"}))):
         apart = outcomes(Played(scripts), faults)
-    if plainly is None or apart is None:
-        return
+    assume(plainly is not None and apart is not None)
     assert plainly[0] == apart[0]
     assert plainly[1] <= apart[1]

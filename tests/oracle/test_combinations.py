@@ -9,7 +9,7 @@ from testkit.random_cases import tried
 from everyway.explorer.engines.tables.expansion import Expander
 
 
-@tried(3, 20, parts=4, combination=combinations())
+@tried(3, 20, parts=4, max_skipped=0.8, combination=combinations())
 def test_all_engines_agree_and_the_audit_finds_no_difference(combination):
     assume(compare(combination))  # a case that is too large is replaced; the test fails if all are
 

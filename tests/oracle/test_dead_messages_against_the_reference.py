@@ -12,25 +12,27 @@ from dead_message_systems import (
     stored,
     system_of,
 )
-from hypothesis import reject
+from hypothesis import assume, reject
 from hypothesis import strategies as st
 from testkit.generated_systems import Ping
-from testkit.random_cases import tried
+from testkit.random_cases import assert_few_skips, tried
 
 from everyway import Limits, Outcome
 from everyway.explorer import Exploration
 from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
 
 
-@tried(3, 12, case=UNORDERED_CASES, seed=st.integers(0, 1000))
+@tried(3, 12, max_skipped=0.8, case=UNORDERED_CASES, seed=st.integers(0, 1000))
 def test_protocols_with_calls_and_variables_keep_their_verdicts_and_node_states(case, seed):
-    compare_case(case, seed)
+    assume(not compare_case(case, seed)["too large"])
 
 
 @pytest.mark.slow
 def test_symmetric_protocols_with_random_fairness_keep_their_verdicts_and_node_states():
     seeds = [seed for seed in range(20, 70) if system_of(seed).protocol.roles == (0, 0)]
-    counts = sum(map(compare_seed, seeds), Counter())
+    results = [compare_seed(seed) for seed in seeds]
+    assert_few_skips(result["too large"] for result in results)
+    counts = sum(results, Counter())
     assert counts.keys() >= {
         "with dead messages and symmetry",
         "with dead messages and observers",

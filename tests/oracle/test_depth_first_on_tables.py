@@ -1,7 +1,7 @@
 """Depth-first search on tables agrees with the reference explorer on small random protocols."""
 
 import pytest
-from hypothesis import reject
+from hypothesis import assume, reject
 from hypothesis import strategies as st
 from testkit.automata import automata, in_phase
 from testkit.generated_systems import Case, cases
@@ -92,8 +92,7 @@ def test_depth_limited_search_covers_the_states_of_breadth_first_search(case, go
     found = TableSearch(case.system(), promises(goal), search="dfs", limits=limits, block=block).run()
     ours, theirs = found.statistics, expected.statistics
     assert (found.stopped_by, ours.states) == (expected.stopped_by, theirs.states)
-    if expected.stopped_by:
-        return
+    assume(not expected.stopped_by)
     assert (ours.transitions, ours.ends, ours.cut) == (theirs.transitions, theirs.ends, theirs.cut)
     assert {found.world(number) for number in range(ours.states)} == set(expected.states)
     assert max(len(found.path_to(number)) - 1 for number in range(ours.states)) <= limits.max_depth

@@ -7,7 +7,7 @@ from collections import Counter
 
 import pytest
 from testkit.integer_time import TooManyStatesError
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN, assert_few_skips
 from testkit.timed_comparison import detector_differences
 from testkit.timed_detectors import random_detector_case
 
@@ -23,13 +23,14 @@ SEED_RANGES = [
 
 @pytest.mark.parametrize("seeds", SEED_RANGES)
 def test_worlds_verdicts_and_worst_cases_agree_with_integer_time(seeds):
-    tally = Counter()
+    tally, is_too_large = Counter(), []
     for seed in seeds:
         case = random_detector_case(seed)
         try:
             found = detector_differences(case, tally)
         except TooManyStatesError:
-            tally["too large"] += 1
+            is_too_large.append(True)
         else:
+            is_too_large.append(False)
             assert not found, "\n".join([f"Seed {seed}:", *found, str(case)])
-    assert 5 * tally["too large"] <= len(seeds), tally
+    assert_few_skips(is_too_large, 1 / 5)

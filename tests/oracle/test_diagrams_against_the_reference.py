@@ -7,7 +7,7 @@ from unittest import mock
 
 import pytest
 from attrs import evolve, frozen
-from hypothesis import event
+from hypothesis import assume, event
 from hypothesis import strategies as st
 from testkit.generated_systems import Case, Scripted, cases
 from testkit.questions import Question, properties_for
@@ -98,6 +98,10 @@ def with_histories(case):
     return evolve(case, protocol=Remembering(**fields))
 
 
+REFUSALS = ("late timeouts are armed in a livelock", "a late timeout waits for a node that retries forever")
+"""The rules of late timeouts that decision diagrams leave to the table engine."""
+
+
 def compare(case, properties, setting):
     """Compare the engines if the case is small enough, and return whether they were compared."""
     reference = Exploration(case.system(), properties, limits=FEW).run()
@@ -106,8 +110,8 @@ def compare(case, properties, setting):
     try:
         diagrams = saturated(case.system(), properties, setting)
     except UnsupportedError as error:
-        assert str(error) == "late timeouts are armed in a livelock"  # noqa: PT017
-        event("livelock")
+        assert str(error) in REFUSALS  # noqa: PT017
+        event(str(error))
         return False
     assert_same(reference, diagrams)
     return True
@@ -115,8 +119,8 @@ def compare(case, properties, setting):
 
 @tried(12, 70, case=cases(), goal=st.integers(1, 5), setting=settings)
 def test_protocols_have_the_same_counts_and_verdicts(case, goal, setting):
-    if compare(case, properties_for(case, Question(goal, True)), setting):
-        compare(with_histories(case), HISTORY_PROPERTIES, setting)
+    assume(compare(case, properties_for(case, Question(goal, True)), setting))
+    compare(with_histories(case), HISTORY_PROPERTIES, setting)
 
 
 CONDITIONS = {
@@ -131,8 +135,11 @@ CONDITIONS = {
 
 @tried(1, 5, case=cases(), goal=st.integers(1, 5))
 def test_every_fault_and_network_gives_the_same_counts_and_verdicts(case, goal):
-    for setting, conditions in CONDITIONS.items():
+    compared = [
         compare(Case(case.protocol, *conditions), properties_for(case, Question(goal, True)), setting)
+        for setting, conditions in CONDITIONS.items()
+    ]
+    assume(any(compared))
 
 
 @tried(20, 200, rules=rules, firsts=st.sampled_from([(0,), (0, 1)]), setting=settings)

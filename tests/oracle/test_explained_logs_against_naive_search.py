@@ -7,6 +7,7 @@ from collections import deque
 from typing import Any
 
 from attrs import evolve
+from hypothesis import assume
 from hypothesis import strategies as st
 from testkit.generated_systems import cases
 from testkit.random_cases import tried
@@ -201,4 +202,5 @@ def test_a_log_is_explained_if_a_naive_search_finds_a_run_for_it(case, seed, los
         wrong = corrupted(logs, rng)
         search = LogSearch(case.protocol, wrong, network=case.network, lost=lost).run()
         expected = is_explained(search, lost)
-        assert expected in (None, search.is_explained)
+        assume(expected is not None)
+        assert expected == search.is_explained

@@ -6,6 +6,7 @@ from collections import Counter
 import pytest
 from attrs import evolve
 from dead_message_systems import compare, worlds_of
+from hypothesis import assume
 from hypothesis import strategies as st
 from testkit.agreement import assert_same_verdicts
 from testkit.generated_systems import cases
@@ -129,8 +130,8 @@ def test_protocols_with_calls_variables_and_observers_are_searched_alike(case, q
     with pytest.MonkeyPatch.context() as monkeypatch:
         set_link_limits(monkeypatch, max_short_length)
         reference = Exploration(case.system(), promises, limits=FEW).run()
-        if reference.is_complete:
-            assert_same_search(reference, TableSearch(case.system(), promises, limits=FEW).run())
+        assume(reference.is_complete)
+        assert_same_search(reference, TableSearch(case.system(), promises, limits=FEW).run())
 
 
 @seeds(1, 20)

@@ -2,6 +2,7 @@
 
 from unittest import mock
 
+from hypothesis import assume
 from hypothesis import strategies as st
 from testkit.generated_systems import cases
 from testkit.random_cases import tried
@@ -36,8 +37,7 @@ def test_both_engines_give_the_same_verdicts(case, goal, fairness, limits, how):
         drawn.protocol, drawn.faults, timeouts=drawn.timeouts, network=drawn.network, fairness=fairness
     )
     is_deep = "search" in how
-    if is_deep and limits.max_depth is not None:
-        return
+    assume(not is_deep or limits.max_depth is None)
     expected = Exploration(system, promises(goal), limits=limits, search=how.get("search", "bfs")).run()
     found = TableSearch(system.again(), promises(goal), limits=limits, **how).run()
     # At a state limit, depth-first searches of the two engines may have visited different states.

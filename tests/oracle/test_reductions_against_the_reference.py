@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 from reducible_systems import OBSERVERS, compare, random_system
 from testkit.generated_systems import Ping, Pong, Reply, Rule, Script, Scripted, Sending
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN, assert_few_skips
 
 from everyway import Faults, Kind, Network, Outcome, System, always, at_most, check
 from everyway.explorer.engines.reduction import events
@@ -25,8 +25,9 @@ MAX_STATES = 400
     "seeds", [range(12), pytest.param(range(12, 100), marks=CAMPAIGN)], ids=["few", "many"]
 )
 def test_it_reaches_the_same_node_states_by_the_same_steps(seeds):
-    counts = sum((compare(random_system(seed), 3 * MAX_STATES) for seed in seeds), Counter())
-    assert counts["compared"] >= len(seeds) / 6
+    results = [compare(random_system(seed), 3 * MAX_STATES) for seed in seeds]
+    assert_few_skips((not result["compared"] for result in results), 5 / 6)
+    counts = sum(results, Counter())
     assert counts["reduced states"] < counts["states"] / 2
 
 

@@ -1,13 +1,12 @@
 """Each remedy holds in a separate check of the changed design, and in the independent integer-time semantics."""
 
-from contextlib import suppress
 from math import ceil, floor
 from unittest import mock
 
 import pytest
 from attrs import evolve
 from testkit.integer_time import IntegerTime, TooManyStatesError
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN, assert_few_skips
 from testkit.random_timed_cases import random_case, random_extended_case
 from testkit.timed_cases import Bounds
 
@@ -55,8 +54,8 @@ def in_whole_seconds(case, remedy, rule):
 
 
 def confirm_remedies(seed):
-    """Return the number of remedies of a random case, after checking each."""
-    case, count = evolve((random_case, random_extended_case)[seed % 2](seed), copies=1), 0
+    """Check each remedy of a random case, and yield whether the oracle with integer time has skipped it."""
+    case = evolve((random_case, random_extended_case)[seed % 2](seed), copies=1)
     for report, name, remedy in remedies_of(case):
         repaired, options = None, case.options
         if remedy.kind == "deadline":
@@ -64,7 +63,8 @@ def confirm_remedies(seed):
             repaired = evolve(case, promises={**case.promises, name: longer})
             model, options = repaired.model, repaired.options
         elif remedy.kind == "backoff":
-            continue  # a cap needs another model; see test_remedies.py
+            yield True  # a cap needs another model; see test_remedies.py
+            continue
         else:
             rules, timing = rules_of(report, remedy), report.check.timing
             kind = "lasting" if remedy.kind == "length" else "timeouts"
@@ -72,13 +72,12 @@ def confirm_remedies(seed):
             options = {**options, "timing": evolve(timing, **{kind: [*getattr(timing, kind), *rules]})}
             repaired = in_whole_seconds(case, remedy, rules[0])
         assert check(model, name, **options)[name].outcome is Outcome.HOLDS, (seed, remedy.text)
-        with suppress(TooManyStatesError):
-            assert repaired is None or IntegerTime(repaired).holds(repaired.promises[name]), (
-                seed,
-                remedy.text,
-            )
-        count += 1
-    return count
+        try:
+            holds = None if repaired is None else IntegerTime(repaired).holds(repaired.promises[name])
+        except TooManyStatesError:
+            holds = None
+        assert holds is None or holds, (seed, remedy.text)
+        yield holds is None
 
 
 @pytest.mark.parametrize(
@@ -90,4 +89,6 @@ def confirm_remedies(seed):
     ids=str,
 )
 def test_a_remedy_holds(seeds):
-    assert sum(map(confirm_remedies, seeds))
+    skips = [is_skipped for seed in seeds for is_skipped in confirm_remedies(seed)]
+    assert skips
+    assert_few_skips(skips)

@@ -131,7 +131,9 @@ OUTAGES = [{"partitions": 1}, {"cuts": 1}, {"partitions": 1, "cuts": 1}, {"cuts"
 BLOCKED_LOSSES = [Faults(losses=losses, **outage) for losses in (0, 1, "any:blocked") for outage in OUTAGES]
 
 
-@tried(6, 100, parts=4, case=cases(faults=st.sampled_from(BLOCKED_LOSSES)), question=questions)
+@tried(
+    6, 100, parts=4, max_skipped=0.8, case=cases(faults=st.sampled_from(BLOCKED_LOSSES)), question=questions
+)
 def test_the_same_blocked_messages_are_lost(case, question):
     reference = searched(case, question, FEW)
     assume(reference.is_complete)
@@ -149,8 +151,7 @@ def test_the_same_blocked_messages_are_lost(case, question):
 def test_a_search_on_disk_is_the_same_in_every_respect(case, question, max_depth, batch):
     limits = Limits(max_depth=max_depth, max_states=FEW.max_states)
     reference = searched(case, question, limits)
-    if reference.stopped_by:
-        return
+    assume(not reference.stopped_by)
     with (
         TemporaryDirectory() as folder,
         mock.patch.object(store, "MAX_BATCH", batch),
@@ -171,9 +172,9 @@ def test_a_search_on_disk_is_the_same_in_every_respect(case, question, max_depth
 def test_a_depth_limit_cuts_the_same(way, case, question, max_depth):
     limits = Limits(max_depth=max_depth, max_states=FEW.max_states)
     reference = searched(case, question, limits)
-    if not reference.stopped_by:
-        event("cut" if reference.statistics.cut else "complete")
-        assert_same(reference, tabled(case, question, limits, **WAYS[way]))
+    assume(not reference.stopped_by)
+    event("cut" if reference.statistics.cut else "complete")
+    assert_same(reference, tabled(case, question, limits, **WAYS[way]))
 
 
 SEEN_BEFORE_THE_STOP = (
@@ -239,8 +240,7 @@ def _kept_before_each_batch():
 )
 def test_a_search_resumed_after_each_limit_gives_the_same_results(case, question, most, max_depth):
     reference = searched(case, question, Limits(max_depth=max_depth, max_states=FEW.max_states))
-    if reference.stopped_by:
-        return
+    assume(not reference.stopped_by)
     with TemporaryDirectory() as folder:
         kept, runs, is_done = Path(folder, "kept"), 0, False
         while not is_done:

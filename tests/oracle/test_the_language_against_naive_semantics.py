@@ -2,7 +2,7 @@
 
 from itertools import pairwise
 
-from hypothesis import event, reject
+from hypothesis import assume, event, reject
 from hypothesis import strategies as st
 from testkit.generated_systems import SMALL, Case, cases
 from testkit.naive import Model, NaiveStep, Space, State
@@ -44,7 +44,7 @@ def test_the_same_states_transitions_depths_and_ends_are_found(case, search):
     exploration = explored(case, search)
     if not exploration.is_complete:
         assert exploration.statistics.states == SMALL.max_states
-        return
+        reject()
     space = Space(Model(case))
     counts = exploration.statistics
     assert {seen(case, world) for world in exploration.states} == set(space.depths)
@@ -148,9 +148,8 @@ def test_verdicts_and_shortest_paths_follow_the_definitions(case, search, total)
     goal = is_goal(total)
     limits = Limits(max_states=500)
     exploration = explored(case, search, properties_for(goal), limits)
-    if exploration.is_complete:
-        event("complete")
-        assert_agree(case, exploration, Space(Model(case)), goal)
+    assume(exploration.is_complete)
+    assert_agree(case, exploration, Space(Model(case)), goal)
 
 
 @tried(
@@ -165,8 +164,7 @@ def test_a_depth_limit_cuts_exactly_what_lies_beyond_it(case, search, total, max
     goal = is_goal(total)
     limits = Limits(max_depth=max_depth, max_states=500)
     exploration = explored(case, search, properties_for(goal), limits)
-    if exploration.stopped_by:
-        return
+    assume(not exploration.stopped_by)
     space = Space(Model(case), max_depth)
     counts = exploration.statistics
     event("cut" if space.cut else "complete")

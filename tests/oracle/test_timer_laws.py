@@ -8,7 +8,7 @@ from itertools import permutations
 
 import pytest
 from testkit.automata import REPLY, automata, awaiting
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import SkippedCaseError, seeded
 from timer_systems import Actors, Note, Phase, Query, Timer, draw_design, with_phases, with_timers
 
 from everyway import Faults, Kind, Limits, Outcome, System, eventually
@@ -19,9 +19,8 @@ from everyway.explorer.portfolio import PORTFOLIO
 MAX_STATES = 800
 ENGINES = [{}, {"search": "dfs"}, {"engine": "diagrams"}, {"engine": "reference"}]
 
-pytestmark = pytest.mark.parametrize(
-    "seed", [pytest.param(seed, marks=pytest.mark.slow if seed < 6 else CAMPAIGN) for seed in range(500)]
-)
+pytestmark = pytest.mark.slow
+on_random_designs = seeded(6, 506, batch=25)
 
 
 def system_of(design, seed, **settings):
@@ -32,7 +31,7 @@ def search(system, engines=ENGINES[:-1]):
     """Return the states of the reference semantics, after comparing their number with other engines."""
     expected = Exploration(system, [], limits=Limits(max_states=MAX_STATES)).run()
     if not expected.is_complete:
-        pytest.skip("too many states")
+        raise SkippedCaseError
     for options in engines:
         counts = explore(Check(system, [], **options)).statistics
         assert (counts.states, counts.transitions) == (
@@ -72,12 +71,14 @@ def unrelated_halves(seed):
     return draw_design(rng, rng.choice(["AB", "AB", "ABC"])), draw_design(rng, "XY")
 
 
+@on_random_designs
 def test_unrelated_nodes_change_no_state(seed):
     left, right = unrelated_halves(seed)
     for half in (left, right):
         assert histories(left | right, seed, half) == histories(half, seed)
 
 
+@on_random_designs
 def test_unrelated_nodes_hide_no_bug_and_break_no_promise(seed):
     left, right = unrelated_halves(seed)
     together = verdicts(left | right, seed)
@@ -87,6 +88,7 @@ def test_unrelated_nodes_hide_no_bug_and_break_no_promise(seed):
     }
 
 
+@on_random_designs
 def test_awaiting_itself_is_a_plain_timer_at_a_node_that_receives_nothing(seed):
     def avoid_a(timer):
         to = timer.to.replace("A", "")
@@ -104,6 +106,7 @@ def test_awaiting_itself_is_a_plain_timer_at_a_node_that_receives_nothing(seed):
     assert histories(own, seed) == histories(plain, seed)
 
 
+@on_random_designs
 def test_a_mere_reply_is_as_good_as_no_reply(seed):
     def polled_by_p(phase):
         first = phase.first or Timer("", "", is_retry=False)
@@ -118,6 +121,7 @@ def test_a_mere_reply_is_as_good_as_no_reply(seed):
     assert histories(design, seed) == histories(silent, seed)
 
 
+@on_random_designs
 def test_the_order_of_a_choices_alternatives_changes_no_verdict(seed):
     def kept_alive_by_p(phase):
         first = phase.first or Timer("", "", is_retry=False)
@@ -134,6 +138,7 @@ def test_the_order_of_a_choices_alternatives_changes_no_verdict(seed):
     assert Outcome.UNKNOWN not in outcomes[0].values()
 
 
+@on_random_designs
 def test_the_order_of_requests_that_stop_and_restart_a_timer_changes_no_verdict(seed):
     rng = random.Random(seed)
     phases, done = range(rng.choice([2, 3])), 3
@@ -157,6 +162,7 @@ def is_in_flight(sender, to, loop):
     return any((one.sender, one.to) == (sender, to) for visit in loop for one in visit.state.in_flight(Note))
 
 
+@on_random_designs
 def test_no_timer_starves_in_the_loop_of_a_violation(seed):
     design = connected(seed)
     for verdict in verdicts(design, seed).values():
@@ -172,6 +178,7 @@ def test_no_timer_starves_in_the_loop_of_a_violation(seed):
                     assert handler in fired or heard & set(timer.awaits or design), (name, handler)
 
 
+@on_random_designs
 def test_the_tables_find_the_overdue_timers_of_the_reference(seed):
     design = with_phases(connected(seed), lambda phase: phase._replace(polls="B", may_leave=True), "A")
     plain = search(system_of(design, seed), engines=())

@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 from attrs import evolve, frozen
 from testkit.automata import REPLY, Automata, X, Y, automata, in_phase
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN, SkippedCaseError, seeded
 
 from everyway import Kind, Observer, Outcome, always, check, eventually, never, recoverable
 from everyway.explorer import Check, Limits, explore
@@ -66,12 +66,14 @@ def test_both_systems_have_the_same_steps_along_random_runs(seed):
             real, small = real_steps[step], capped_steps[step]
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@seeded(8, 60, batch=13)
 def test_the_engines_agree_on_a_capped_system(seed):
     system = random_system(random.Random(seed)).replace(undeliverable_cap=UndeliverableCap())
     limits = Limits(max_states=1_200)
     tables = explore(Check(system, [], limits=limits))
-    for engine in ("reference", "diagrams") if tables.is_complete else ():
+    if not tables.is_complete:
+        raise SkippedCaseError
+    for engine in ("reference", "diagrams"):
         other = explore(Check(system.again(), [], limits=limits, engine=engine)).statistics
         assert (other.states, other.transitions) == (tables.statistics.states, tables.statistics.transitions)
 
@@ -90,8 +92,7 @@ class Observed(Automata):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(4)
-@pytest.mark.parametrize("seed", SEEDS)
+@seeded(8, 60, batch=13, max_skipped=0.8)
 def test_no_verdict_contradicts_a_partial_search_of_the_plain_system(seed, monkeypatch):
     monkeypatch.setattr(pile_up, "FIRST_INSPECTION_STATES", 50)
     rng = random.Random(seed)
@@ -113,7 +114,7 @@ def test_no_verdict_contradicts_a_partial_search_of_the_plain_system(seed, monke
         max_states=1_200,
     )
     if not report.statistics.is_capped:
-        return
+        raise SkippedCaseError
     for verdict, plain in zip(report.verdicts, explore(report.check).verdicts(), strict=True):
         assert {verdict.outcome, plain.outcome} != {Outcome.HOLDS, Outcome.VIOLATED}
         if verdict.outcome is Outcome.VIOLATED:

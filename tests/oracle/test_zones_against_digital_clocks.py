@@ -112,6 +112,7 @@ def nodes_of(worlds: Any) -> set[Any]:
 @tried(
     2,
     12,
+    max_skipped=0.8,
     case=cases(
         network=st.just(Network.BAG),
         has_calls=st.just(False),

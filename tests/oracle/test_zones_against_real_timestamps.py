@@ -6,7 +6,7 @@ reading either answer at ``now == t`` reaches.
 
 import pytest
 from real_timestamps import ANSWER, BUDGETS, Design, NaiveExplorer, random_case
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN, assert_few_skips
 
 from everyway import Faults, System, Timing
 from everyway.explorer import Limits
@@ -54,10 +54,9 @@ def compared_histories(seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("batch", [0, *(pytest.param(number, marks=CAMPAIGN) for number in range(1, 20))])
-def test_zones_agree_with_real_timestamps(batch, record_property):
+def test_zones_agree_with_real_timestamps(batch):
     results = [compared_histories(seed) for seed in range(batch * BATCH, (batch + 1) * BATCH)]
-    record_property("skipped", results.count(None))
-    assert results.count(None) <= MAX_SKIPPED_SHARE * BATCH
+    assert_few_skips((found is None for found in results), MAX_SKIPPED_SHARE)
     events = {event for found in filter(None, results) for pair in found for seen in pair for event in seen}
     assert {(ANSWER, True), (ANSWER, False)} <= events, (
         "no answer has read both a passed and a running deadline"

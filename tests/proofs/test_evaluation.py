@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 
 import pytest
+from hypothesis import assume
 from hypothesis import strategies as st
 from sample_theory import ELEMENTS, SPECIFICATION, THEORY, Level, Node, formulas, structures
 from testkit.random_cases import tried
@@ -79,8 +80,7 @@ def test_ground_actions_agree_with_the_reference_semantics(structure, data):
         )
         for other in others
     ]
-    if not goals:
-        return
+    assume(goals)
     before, after = to_columns([structure] * len(goals)), to_columns(goals)
     for name in ("mark", "rise", "clear"):
         found = set()

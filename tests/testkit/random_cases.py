@@ -1,21 +1,41 @@
-"""Tests on reproducible random cases: a few in the quick run, and many in the campaign."""
+"""Tests on reproducible random cases: a few in the quick run, and many in the campaign.
+
+An oracle may skip a case, for example one that is too large. It then counts its skips, and fails above a stated share,
+so that a change cannot silently leave it with nothing to compare. ``tried`` and ``seeded`` do that for their tests.
+"""
 
 from __future__ import annotations
 
 import math
 import random
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from functools import wraps
 from inspect import Parameter, Signature, signature
 from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, Phase, given, seed, settings
+from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.internal.conjecture import providers
 from hypothesis.strategies import SearchStrategy
 
 CAMPAIGN = (pytest.mark.slow, pytest.mark.campaign)
 """The marks of cases that ``.ci/run all`` leaves to the campaign. Leave a sample of each test without them."""
+MAX_SKIPPED_SHARE = 2 / 3
+"""The share of its cases that an oracle may skip, unless it states another."""
+
+
+class SkippedCaseError(Exception):
+    """Skips the current seed of a ``seeded`` test."""
+
+
+def assert_few_skips(is_skipped: Iterable[object], at_most: float = MAX_SKIPPED_SHARE) -> None:
+    """Fail if an oracle has skipped more than a share of its cases. ``is_skipped`` has a truth value for each case."""
+    skips = [bool(one) for one in is_skipped]
+    assert sum(skips) <= at_most * len(skips), (
+        f"{sum(skips)} of {len(skips)} cases were skipped, which is more than {at_most:.0%}"
+    )
 
 
 def mark_unsampled_cases(items: list[pytest.Item]) -> None:
@@ -44,7 +64,12 @@ def ignore_source_constants() -> None:
 
 
 def tried(
-    few: int, many: int, *, parts: int = 1, **drawn: SearchStrategy[Any]
+    few: int,
+    many: int,
+    *,
+    parts: int = 1,
+    max_skipped: float = MAX_SKIPPED_SHARE,
+    **drawn: SearchStrategy[Any],
 ) -> Callable[[Callable[..., None]], Any]:
     """Run a test on a few random cases, and on many in the campaign.
 
@@ -54,10 +79,22 @@ def tried(
         few: the number of cases in the quick run.
         many: the number of cases in the campaign.
         parts: the number of tests that share the campaign's cases, so that none takes more than a minute.
+        max_skipped: the share of the drawn cases that the test may skip by ``assume`` or ``reject``.
         drawn: the strategies for the test's arguments; other arguments are fixtures.
     """
 
     def decorated(test: Callable[..., None]) -> Any:
+        is_skipped: list[bool] = []
+
+        @wraps(test)
+        def counting(*arguments: Any, **keywords: Any) -> None:
+            try:
+                test(*arguments, **keywords)
+            except UnsatisfiedAssumption:
+                is_skipped.append(True)
+                raise
+            is_skipped.append(False)
+
         def with_examples(count: int, *phases: Phase) -> Any:
             return settings(
                 max_examples=count,
@@ -66,7 +103,7 @@ def tried(
                 deadline=None,
                 phases=[Phase.generate, *phases],
                 suppress_health_check=list(HealthCheck),
-            )(given(**drawn)(test))
+            )(given(**drawn)(counting))
 
         if parts == 1:
             campaign = {str(many): with_examples(many, Phase.shrink)}
@@ -78,13 +115,54 @@ def tried(
         tests = {str(few): with_examples(few), **campaign}
 
         def run(examples: str, **fixtures: Any) -> None:
+            is_skipped.clear()
             tests[examples](**fixtures)
+            assert_few_skips(is_skipped, max_skipped)
 
-        others = [one for name, one in signature(test).parameters.items() if name not in drawn]
-        made: Any = run
-        made.__signature__ = Signature([Parameter("examples", Parameter.KEYWORD_ONLY), *others][::-1])
-        made.__name__, made.__doc__, made.__module__ = test.__name__, test.__doc__, test.__module__
+        made = _in_place_of(test, run, "examples", drawn)
         cases = [str(few), *(pytest.param(name, marks=CAMPAIGN) for name in campaign)]
         return pytest.mark.parametrize("examples", cases)(made)
 
     return decorated
+
+
+def seeded(
+    few: int, many: int, *, batch: int, max_skipped: float = MAX_SKIPPED_SHARE
+) -> Callable[[Callable[..., None]], Any]:
+    """Run a test with each ``seed`` below ``few``, and in the campaign with the others below ``many``.
+
+    Args:
+        few: the number of seeds outside the campaign.
+        many: the number of all seeds.
+        batch: the number of seeds in one test of the campaign.
+        max_skipped: the share of the seeds of one test for which it may raise ``SkippedCaseError``.
+    """
+
+    def decorated(test: Callable[..., None]) -> Any:
+        def is_skipped(seed: int, fixtures: dict[str, Any]) -> bool:
+            try:
+                test(seed=seed, **fixtures)
+            except SkippedCaseError:
+                return True
+            except Exception as error:
+                error.add_note(f"with the seed {seed}")
+                raise
+            return False
+
+        def run(seeds: range, **fixtures: Any) -> None:
+            assert_few_skips([is_skipped(seed, fixtures) for seed in seeds], max_skipped)
+
+        batches = [range(first, min(first + batch, many)) for first in range(few, many, batch)]
+        cases = [range(few), *(pytest.param(seeds, marks=CAMPAIGN) for seeds in batches)]
+        made = _in_place_of(test, run, "seeds", ["seed"])
+        return pytest.mark.parametrize("seeds", cases, ids=lambda seeds: f"{seeds[0]}-{seeds[-1]}")(made)
+
+    return decorated
+
+
+def _in_place_of(test: Callable[..., None], run: Any, parameter: str, supplied: Iterable[str]) -> Any:
+    """Give ``run`` the name and the fixtures of a test, with ``parameter`` in place of the ``supplied`` arguments."""
+    fixtures = [one for name, one in signature(test).parameters.items() if name not in supplied]
+    run.__signature__ = Signature([Parameter(parameter, Parameter.KEYWORD_ONLY), *fixtures][::-1])
+    run.__name__, run.__doc__, run.__module__ = test.__name__, test.__doc__, test.__module__
+    return run

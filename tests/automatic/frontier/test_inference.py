@@ -38,6 +38,7 @@ def with_faults(case, **budgets):
 @tried(
     2,
     20,
+    max_skipped=0.8,
     case=cases(faults=st.just(Faults())),
     kinds=st.sampled_from([["losses"], ["crashes"], ["crashes", "restarts"], ["partitions"], ["wipes"]]),
 )

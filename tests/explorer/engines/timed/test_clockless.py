@@ -2,7 +2,7 @@
 
 import pytest
 from attrs import frozen
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN, assert_few_skips
 from testkit.random_timed_cases import random_case
 
 from everyway import (
@@ -161,7 +161,7 @@ def test_it_is_refused_where_a_duplicate_is_no_copy():
     "seeds", [range(30), pytest.param(range(30, 400), marks=CAMPAIGN)], ids=["first", "more"]
 )
 def test_each_world_of_the_zones_is_covered(seeds):
-    compared = 0
+    compared = set()
     anything = always(lambda _: True, name="anything")
     for seed in seeds:
         case = random_case(seed)
@@ -173,5 +173,5 @@ def test_each_world_of_the_zones_is_covered(seeds):
             zones = TimedSearch(prepared.system, prepared.timing, limits=Limits(max_states=300)).run()
             is_covered, _ = search.recall(list(zones.worlds), ())
             assert all(is_covered), seed
-            compared += 1
-    assert compared >= len(seeds) / 20
+            compared.add(seed)
+    assert_few_skips((seed not in compared for seed in seeds), 0.95)
