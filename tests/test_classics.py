@@ -54,7 +54,7 @@ def test_cap():
 
 def test_base():
     assert_holds(base_store.BaseStore(replicas=2), ["soft state", "eventual"], losses=1)
-    assert_violated(base_store.AsNoted(replicas=2), "eventual")
+    assert_violated(base_store.Textbook(replicas=2), "eventual")
 
 
 def test_two_phase_commit():
