@@ -56,7 +56,7 @@ class Fingerprints:
         if isinstance(value, (str, *_PRINTABLE)):
             return f"{value!r};".encode(errors="backslashreplace")
         if id(value) not in self._known:
-            name = type(value).__qualname__.encode()
+            name = _stored_name(type(value)).encode()
             self._known[id(value)] = name, value  # in case it contains itself
             if depth < MAX_DEPTH:
                 parts = [self(part, depth + 1) for part in self._parts(value)]
@@ -131,7 +131,7 @@ class Constants(Fingerprints):
         if isinstance(value, (type, FunctionType)):
             self.modules.add(str(value.__module__))
             self._pending.append(value)
-            return [value.__qualname__]
+            return [_stored_name(value)]
         self(kind)
         if isinstance(value, Property):
             return self._parts_of_promise(value)
@@ -219,6 +219,14 @@ class Constants(Fingerprints):
                 if isinstance(value, ModuleType) and value not in seen and self._is_users(value.__name__, ""):
                     seen.add(value)
                     scopes.append(vars(value))
+
+
+def _stored_name(definition: type | FunctionType) -> str:
+    """Return the name in digests. The library's textbook variants keep the one that stored searches have."""
+    is_renamed = definition.__qualname__ == "Textbook" and definition.__module__.startswith(
+        "everyway.models."
+    )
+    return "AsNoted" if is_renamed else definition.__qualname__
 
 
 def _bytecode(code: CodeType) -> tuple[Any, ...]:

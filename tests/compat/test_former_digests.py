@@ -7,6 +7,7 @@ from attrs import evolve
 
 from everyway import System, leads_to
 from everyway.explorer.provenance.provenance import OutdatedError, Provenance
+from everyway.models import paxos
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -33,3 +34,8 @@ def test_the_digest_of_a_release_is_accepted_for_the_same_promise_only(release):
     stored.require_unchanged(provenance_of(is_told), Path("kept"))
     with pytest.raises(OutdatedError, match="other values in the promises"):
         stored.require_unchanged(provenance_of(evolve(is_told, repairs=False)), Path("kept"))
+
+
+def test_a_textbook_variant_has_the_digest_of_its_former_class():
+    stored_by_0_18 = "afab65d97ffb050cf66367ce1c5dd04d"
+    assert Provenance.of(System(paxos.Textbook()), []).constants["the parameters"] == stored_by_0_18
