@@ -272,7 +272,10 @@ class _Painter:
                 f'<rect x="{x0:.1f}" y="{y0:.1f}" width="{x1 - x0:.1f}" height="{y1 - y0:.1f}" rx="9" '
                 f'fill="{theme.other_band if area.side else theme.band}"/>'
             )
-            words = shorten(" ".join(area.members), SMALL_SIZE, x1 - x0 - 18, bold=True)
+            words, room = " ".join(area.members), x1 - x0 - 18
+            if text_width(words, SMALL_SIZE, bold=True) > room and len(area.members) > 1:
+                words = f"{area.nodes[0]} +{len(area.members) - 1}"
+            words = shorten(words, SMALL_SIZE, room, bold=True)
             plate = theme.other_band if area.side else theme.band
             self.overlay.text(x0 + 9, y0 + 17, words, SMALL_SIZE, theme.wall, "start", bold=True, plate=plate)
 

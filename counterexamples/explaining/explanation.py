@@ -10,7 +10,7 @@ from everyway.counterexamples.trace import Cause, Kind, Trace
 from everyway.counterexamples.wording.labels import describe_observed
 from everyway.counterexamples.wording.sentences import UNCHANGED, describe_write
 from everyway.language.transition_system import TransitionSystem, model_of
-from everyway.support.naming import counted, enumerated
+from everyway.support.naming import all_of, counted, enumerated
 
 from .headline import describe_variant
 
@@ -52,8 +52,8 @@ class Need:
 
     def __str__(self) -> str:
         if self.outcome == "holds":
-            states = f"{self.states:,} {'reduced states' if self.is_reduced else 'states'}"
-            return f"{self.what}: {self.without} the promise holds in all {states}"
+            states = all_of(self.states, "reduced state" if self.is_reduced else "state")
+            return f"{self.what}: {self.without} the promise holds in {states}"
         if self.outcome == "violated":
             steps = "" if self.length is None else f", in {counted(self.length, 'step')}"
             return (

@@ -186,6 +186,7 @@ function show(isQuiet) {
   drawWalk()
   drawHead(visited)
   document.documentElement.style.setProperty('--above', `${$('run').offsetTop}px`)
+  document.documentElement.style.setProperty('--walk', `${$('walk').offsetHeight}px`)
   const columns = placeColumns(visited, steps)
   drawStory(visited, steps)
   drawPicture(visited, steps, { ...columns, ...measureRows() })
@@ -201,7 +202,7 @@ function show(isQuiet) {
 function scrollToStep() {
   const row = (document.querySelector('.row.now') ?? $('rows').querySelector('.row') ?? $('end')).getBoundingClientRect()
   const pane = $('run').getBoundingClientRect(), hasPane = !isNarrow() && !isBelowTable
-  const high = (hasPane ? pane.top : 0) + 70
+  const high = (hasPane ? pane.top : 0) + $('walk').offsetHeight + 70
   const low = (hasPane ? pane.bottom : innerHeight - (isNarrow() ? $('side').offsetHeight : 0)) - 20
   const margin = Math.max(0, Math.min(60, low - high - row.height))
   const distance = row.top < high ? row.top - high - margin : row.bottom > low ? row.bottom - low + margin : 0
@@ -226,6 +227,27 @@ function updateAddress() {
   entry = name + run
 }
 
+/** Return the run that the fragment names by its id, as the cells of the table do; null for any other fragment. */
+function linkedRun() {
+  const target = isBelowTable ? document.getElementById(location.hash.slice(1)) : null
+  return target?.matches('#head, .frontier *') ? target : null
+}
+
+/** Show the run that a cell of the table links to. The leading run replaces the reader's, which is kept. */
+function revealLinkedRun() {
+  const target = linkedRun()
+  if (target === $('head')) {
+    tab = data.chosen
+    useFoundRun()
+    position = taken.length
+    drawFrame()
+    show(true)
+  }
+  entry = location.hash
+  target.open = true
+  target.scrollIntoView()
+}
+
 /** Show what the fragment names. Without one, show the run that was found, or let the reader begin her own. */
 async function openAddress(isQuiet) {
   const [, name, ...parts] = location.hash.match(ADDRESS) ?? []
@@ -243,6 +265,11 @@ async function openAddress(isQuiet) {
   [tab, start, taken, isOwn, entry] = [asked, origin, edges, Boolean(isChosen) && edges.length > 0, null]
   $('exported').close()
   drawFrame()
+  if (linkedRun()) {
+    position = taken.length
+    show(true)
+    return revealLinkedRun()
+  }
   go(Number(moment ?? taken.length), false, isQuiet)
   if (failure) showError(failure)
 }
@@ -270,7 +297,7 @@ addEventListener('keydown', (event) => {
   act()
 })
 addEventListener('resize', () => show(true))
-addEventListener('hashchange', () => ADDRESS.test(location.hash) && openAddress(isBelowTable))
+addEventListener('hashchange', () => (linkedRun() ? revealLinkedRun() : ADDRESS.test(location.hash) && openAddress(isBelowTable)))
 
 $('back').append(icon('left'))
 $('forward').append(icon('right'))

@@ -8,21 +8,48 @@ function storyOf(step) {
 
 const counted = (number, noun) => `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`
 
-/** Return the fields that a step changed: the node, the field, its old and its new value. */
+/**
+ * Return the values of a node's fields, or of the variables, by field. If a process has several workers, each is a
+ * further part with its own fields.
+ */
+function partsOf(state, at) {
+  const { values, workers } = localOf(state, at), name = names[at] ?? 'shared'
+  const fields = data.locals[at].fields.map((field, column) => [field, values[column]])
+  return [
+    { name, values: new Map(fields.filter(([field]) => !(field in (workers[0] ?? {})))) },
+    ...workers.map((own, number) => ({ name: `${name} (worker ${number + 1})`, values: new Map(Object.entries(own)) })),
+  ]
+}
+
+/** Return a field's value in a part of a node. A worker that a state does not list is the only one, or is free. */
+function valueIn(state, at, part, field) {
+  const { values, workers } = localOf(state, at), column = data.locals[at].fields.indexOf(field)
+  if (part < 2) return values[column]
+  return workers[part - 1]?.[field] ?? data.locals[at].states[0][2][column]
+}
+
+/** Return the fields that a step changed: the node or its worker, the field, its old and its new value. */
 function changesOf(step) {
   const found = []
-  data.locals.forEach(({ fields }, at) => {
-    const then = localOf(step.before, at).values, now = localOf(step.after, at).values
+  data.locals.forEach((_, at) => {
     const wasUp = step.before.up[at], isUp = step.after.up[at]
     if (names.length && wasUp !== isUp) found.push([names[at], '', STATUS[wasUp], STATUS[isUp]])
-    fields.forEach((field, column) => then[column] !== now[column] && found.push([names[at] ?? 'shared', field, then[column], now[column]]))
+    const [before, after] = [step.before, step.after].map((state) => partsOf(state, at))
+    for (const [part, { name, values }] of (after.length > before.length ? after : before).entries()) {
+      for (const field of values.keys()) {
+        const [then, now] = [step.before, step.after].map((state) => valueIn(state, at, part, field))
+        if (then !== now) found.push([name, field, then, now])
+      }
+    }
   })
   return found
 }
 
 function drawStory(visited, steps) {
   const { exit, specification, loop, read = [], stepNotes = {} } = promise()
-  const isFound = !isOffTrace()
+  const isFound = !isOffTrace(), stopped = stoppedIn(steps)
+  const roomBelow = (number) => BAR_LABEL_HEIGHT * barsFrom(number).length + STOPPED_HEIGHT * stopped.filter(([step]) => step === number).length
+  $('story').style.paddingTop = `${roomBelow(0)}px`
   $('story').replaceChildren(...steps.map((step, at) => {
     const ways = waysOut(visited, at).length, isNow = step.number === position
     const changes = names.length ? [] : changesOf(step).sort((a, b) => read.includes(b[1]) - read.includes(a[1]))
@@ -31,7 +58,7 @@ function drawStory(visited, steps) {
     const note = isFound && stepNotes[step.number]
     const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
     const isRepeated = !names.length && isFound && repeatsAfter() !== null && at >= repeatsAfter()
-    const padding = `padding-block:${ruleHeight(step.number)}px ${STOPPED_HEIGHT * stoppedAfter(step.number).length}px`
+    const padding = `padding-block:${ruleHeight(step.number)}px ${roomBelow(step.number)}px`
     const classes = ['row', isNow && 'now', step.number > position && 'later', step.source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' '), style: padding },
       at > 0 && at === taken.length && el('p', { class: 'divider' }, data.continuationHeading),
@@ -178,11 +205,10 @@ function drawDetail(visited, steps) {
     const sent = messagesIn(steps).filter((item) => item.sent === position && !item.isCopy)
     if (sent.length) {
       parts.push(el('h3', {}, 'What it sent'), el('table', {}, sent.map((item) => {
-        const [, to, words] = data.messages[item.message]
         const pending = isRepeated ? 'arrives in the next iteration' : 'in flight'
-        const fate = visited.at(-1).cutOff.includes(item.message) ? 'cut off' : pending
-        const end = item.end ? el('button', { class: 'more', onclick: () => go(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : fate
-        return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `to ${to}`), el('td', {}, end))
+        const fate = isCutOff(item, visited.at(-1)) ? 'cut off' : pending
+        const end = item.end ? el('button', { class: 'more', onclick: () => go(item.end) }, `${item.fate === 'too late' ? 'too late since' : `${item.fate || 'arrives'} in`} step ${item.end}`) : fate
+        return el('tr', {}, el('td', {}, item.label), el('td', { class: 'field' }, `to ${item.to}`), el('td', {}, end))
       })))
     }
   }
@@ -196,17 +222,19 @@ function drawDetail(visited, steps) {
 
 /** Return the messages in the network after some steps, grouped as in the terminal. */
 function networkOf(here, steps) {
-  const undelivered = steps.length ? messagesIn(steps).filter((item) => !item.end).map((item) => item.message) : here.flying
+  const flying = here.flying.map(messageOf)
+  const undelivered = messagesIn(steps).filter((item) => !item.end).map((item) => {
+    // The state knows whose request a call serves. Only the step that sent it knows the times of its deadlines.
+    const now = flying.find((one) => one.queue === item.queue) ?? item
+    return { ...item, ends: now.ends, label: data.isTimed ? item.label : now.label }
+  })
   const groups = [
-    ['In flight', undelivered.filter((message) => !here.cutOff.includes(message))],
-    ['Cut off', undelivered.filter((message) => here.cutOff.includes(message))],
-    ['Delivered, and may arrive again', here.flying.filter((message) => !undelivered.includes(message))],
+    ['In flight', undelivered.filter((item) => !isCutOff(item, here))],
+    ['Cut off', undelivered.filter((item) => isCutOff(item, here))],
+    ['Delivered, and may arrive again', flying.filter((one) => !undelivered.some((item) => item.queue === one.queue))],
   ].filter(([, messages]) => messages.length)
   if (!groups.length) return [el('h3', {}, 'In flight'), el('p', { class: 'small' }, 'No messages.')]
-  const rowOf = (message) => {
-    const [from, to, words] = data.messages[message]
-    return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `${from} → ${to}`))
-  }
+  const rowOf = ({ label, ends }) => el('tr', {}, el('td', {}, label), el('td', { class: 'field' }, ends))
   return groups.flatMap(([heading, messages]) => [el('h3', {}, heading), el('table', {}, messages.map(rowOf))])
 }
 
@@ -214,19 +242,20 @@ function networkOf(here, steps) {
 function tableOf(here, step) {
   const varies = ({ fields, states }, field) => {
     const column = fields.indexOf(field)
-    return states.some((one) => one[2][column] !== states[0][2][column])
+    const first = states[0][2][column]
+    return states.some(([, , values, , workers = []]) => values[column] !== first || workers.some((own) => (own[field] ?? first) !== first))
   }
-  return el('table', {}, data.locals.map(({ fields }, at) => {
+  return el('table', {}, data.locals.map((_, at) => partsOf(here, at).map(({ name, values }, part) => {
     const alike = data.locals.filter((_, other) => data.nodes[other]?.role === data.nodes[at]?.role)
-    const now = localOf(here, at).values, then = step ? localOf(step.before, at).values : now
-    const varied = fields.map((field, column) => [field, column]).filter(([field]) => alike.some((local) => varies(local, field)))
+    const varied = [...values].filter(([field]) => alike.some((local) => varies(local, field)))
     const isStopped = names.length && here.up[at] !== '1'
+    const isNew = (field, value) => step && value !== valueIn(step.before, at, part, field)
     return [
-      names.length > 0 && varied.length > 0 && el('tr', {}, el('th', { colspan: 2, scope: 'rowgroup' }, names[at] ?? 'shared', isStopped && el('span', { class: 'tag' }, STATUS[here.up[at]]))),
-      varied.map(([field, column]) => el('tr', {},
-        el('td', { class: 'field' }, field), el('td', {}, now[column] !== then[column] ? el('mark', {}, now[column]) : now[column]))),
+      names.length > 0 && varied.length > 0 && el('tr', {}, el('th', { colspan: 2, scope: 'rowgroup' }, name, isStopped && el('span', { class: 'tag' }, STATUS[here.up[at]]))),
+      varied.map(([field, value]) => el('tr', {},
+        el('td', { class: 'field' }, field), el('td', {}, isNew(field, value) ? el('mark', {}, value) : value))),
     ]
-  }))
+  })))
 }
 
 /** Update the controls. They are never replaced, which would end a drag and lose the focus. */

@@ -87,13 +87,17 @@ function placeColumns(visited, steps) {
 /** Return the vertical coordinates of the diagram. Rows grow with their text, so they are measured once it is there. */
 function measureRows() {
   const items = [...$('story').children]
-  const bottoms = [0, ...items.map((item) => item.offsetTop + item.offsetHeight)]
+  const bottoms = [items[0]?.offsetTop ?? 0, ...items.map((item) => item.offsetTop + item.offsetHeight)]
   // On phones a source line stands below the mark.
   const middles = [0, ...items.map((item) => {
     const button = item.querySelector('.pick')
     return item.offsetTop + button.offsetTop + (isNarrow() ? 33 : button.offsetHeight / 2)
   })]
-  return { bottom: bottoms.at(-1), y: (number) => middles[number], below: (number) => bottoms[number] }
+  const paddings = [$('story').style.paddingTop, ...items.map((item) => item.style.paddingBottom)].map(parseFloat)
+  return {
+    bottom: bottoms.at(-1), y: (number) => middles[number], below: (number) => bottoms[number],
+    underneath: (number) => bottoms[number] - paddings[number],  // where the lines below a step begin
+  }
 }
 
 function drawPicture(visited, steps, grid) {
@@ -105,16 +109,17 @@ function drawPicture(visited, steps, grid) {
   if (!names.length) return $('picture').replaceChildren()
 
   const reach = {}
-  const marks = marksOf(steps, grid, reach)
+  const marks = marksOf(steps, grid, reach), sides = partitionSidesOf(steps, grid)
   $('picture').replaceChildren(
-    ...partitionSidesOf(steps, grid), ...loopOf(steps, grid), ...barsOf(grid), ...lifelinesOf(visited, steps, grid),
+    ...sides.map(([area]) => area), ...loopOf(steps, grid), ...barsOf(grid), ...lifelinesOf(visited, steps, grid),
     ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...stoppedOf(steps, grid), ...marks, ...notesOf(steps, grid), ...rulesOf(grid),
+    ...sides.map(([, label]) => label), ...barLabelsOf(grid),
     ...(position < steps.length
       ? [el('rect', { class: position < taken.length ? 'veil' : 'veil thin', x: grid.text - 5, y: grid.below(position), width: grid.width - grid.text - grid.right + 9, height: grid.bottom - grid.below(position) + 2 })]
       : []))
 }
 
-/** Return a shaded area for each side of each partition, from the split until it heals. */
+/** Return a shaded area and a label for each side of each partition, from the split until it heals. */
 function partitionSidesOf(steps, grid) {
   const found = []
   for (let first = 0, last; first < steps.length; first = last) {
@@ -125,10 +130,13 @@ function partitionSidesOf(steps, grid) {
     const sideOf = (node) => groups.findIndex((side) => side.includes(names[node]))
     for (let node = 0, left = 0; node < names.length; node++) {
       if (node + 1 < names.length && sideOf(node + 1) === sideOf(left)) continue
-      found.push(el('rect', {
-        class: sideOf(left) ? 'island other' : 'island', x: grid.x(left) - grid.column / 2 + 4, width: grid.column * (node - left + 1) - 8,
-        y: grid.below(first) + 4, height: grid.below(last) - grid.below(first) - 6, rx: 8,
-      }))
+      const x = grid.x(left) - grid.column / 2 + 4, y = grid.below(first) + 4, width = grid.column * (node - left + 1) - 8
+      const members = groups[sideOf(left)], isWhole = members.length < 2 || widthOf(members.join(' '), 12, 700) <= width - 12
+      const label = shorten(isWhole ? members.join(' ') : `${names[left]} +${members.length - 1}`, width - 12, 12, 700)
+      found.push([
+        el('rect', { class: sideOf(left) ? 'island other' : 'island', x, y, width, height: grid.below(last) - y - 2, rx: 8 }),
+        el('text', { class: 'label cut side', x: x + 6, y: y + 14 }, label),
+      ])
       left = node + 1
     }
   }
@@ -178,19 +186,28 @@ function rulesOf(grid) {
   })
 }
 
-/** Return a bar for each timer of a timed run's race, with its label at its start. */
+/** Return the timers of a timed run's race. */
+const bars = () => (isOffTrace() ? [] : promise().bars ?? [])
+const barsFrom = (number) => bars().filter(([, first]) => first === number)
+const BAR_LABEL_HEIGHT = 18
+
 function barsOf(grid) {
-  return (isOffTrace() ? [] : promise().bars ?? []).flatMap(([node, first, last, label, tone, width], at, bars) => [
-    el('path', {
-      class: 'bar', stroke: `var(--${tone}-edge)`, 'stroke-width': width,
-      d: `M${barX(grid, node)} ${grid.y(first) + 8}V${(grid.y(last) ?? grid.bottom) - 8}`,
-    }),
-    el('text', {
-      class: 'label time', 'text-anchor': 'middle', style: `fill:var(--${tone}-ink)`,
-      x: within(grid, barX(grid, node), widthOf(label, 12, 700)),
-      y: grid.y(first) + 24 + 14 * bars.slice(0, at).filter((other) => other[1] === first).length,
-    }, label),
-  ])
+  return bars().map(([node, first, last, , tone, width]) => el('path', {
+    class: 'bar', stroke: `var(--${tone}-edge)`, 'stroke-width': width,
+    d: `M${barX(grid, node)} ${grid.y(first) + 8}V${(grid.y(last) ?? grid.bottom) - 8}`,
+  }))
+}
+
+/** Return the label of each bar, on a line of its own below the step that starts it. A plate hides the lines behind it. */
+function barLabelsOf(grid) {
+  return bars().map((bar) => {
+    const [node, first, , text, tone] = bar, label = shorten(text, grid.width - grid.right - grid.text - 8, 12, 700)
+    const width = widthOf(label, 12, 700) + 8, x = within(grid, barX(grid, node), width)
+    const top = grid.underneath(first) + BAR_LABEL_HEIGHT * barsFrom(first).indexOf(bar)
+    return el('g', { class: 'bar-label' },
+      el('rect', { x: x - width / 2, y: top, width, height: BAR_LABEL_HEIGHT - 2, rx: 4, fill: `var(--${tone}-fill)` }),
+      el('text', { x, y: top + 12, fill: `var(--${tone}-ink)` }, label))
+  })
 }
 
 /** Lifelines have the colour of the node's state; they are dotted while it is down, and dashed while it is paused. */
@@ -254,9 +271,8 @@ function marksOf(steps, grid, reach) {
 /** Messages wait on their tracks, and cross over in the rows in which they arrive. */
 function messagesOf(steps, grid, reach) {
   const lines = [], labels = []
-  for (const item of withTracks(messagesIn(steps)).filter((one) => one.end !== one.sent)) {
-    const [from, to, , words] = data.messages[item.message]
-    const sender = place[from], receiver = place[to]
+  for (const item of withTracks(messagesIn(steps)).filter((one) => one.end !== one.sent && one.fate !== 'merged')) {
+    const sender = place[item.from], receiver = place[item.to]
     if (!item.end) {
       // In a loop, a message still in flight is received in the next iteration.
       const side = receiver >= sender ? 1 : -1, isRepeated = repeatsAfter() !== null && !isOffTrace() && item.sent > repeatsAfter()
@@ -270,33 +286,51 @@ function messagesOf(steps, grid, reach) {
     const y = grid.y(item.end), bend = Math.min(7, Math.max(0, y - top))
     const turn = isOwn ? -1 : item.side
     const near = grid.x(receiver) - turn * ((reach[item.end] ?? 6) + 2)
-    const isOnTheWay = item.isLost && steps[item.end - 1].effects.verb !== ''
+    const isOnTheWay = item.fate && steps[item.end - 1].effects.verb !== ''
     const stop = isOnTheWay ? near - turn * grid.column * 0.3 : near
     const start = isOwn && item.sent ? `M${grid.x(sender) + (reach[item.sent] ?? 6)} ${grid.y(item.sent)}H${x}` : `M${x} ${top}`
-    const isLate = item.isLate || (!isOffTrace() && promise().delayed?.includes(item.end))
-    const kind = isLate ? 'track late' : item.isLost ? 'track lost' : item.isCopy ? 'track copy' : 'track'
+    const isLate = item.fate === 'too late' || (!isOffTrace() && promise().delayed?.includes(item.number))
+    const kind = isLate ? 'track late' : item.fate ? 'track lost' : item.isCopy ? 'track copy' : 'track'
     lines.push(
       el('path', { class: 'halo', d: `M${x + turn * 16} ${y}H${stop - turn * 10}` }),
-      el('path', { class: kind, 'data-track': `${item.sent} ${item.end} ${item.side} ${item.track}`, d: `${start}V${y - bend}q0 ${bend} ${turn * bend} ${bend}H${stop - (item.isLost ? 0 : turn * 6)}` }),
-      item.isLost && !isLate
+      el('path', {
+        class: kind, d: `${start}V${y - bend}q0 ${bend} ${turn * bend} ${bend}H${stop - (item.fate ? 0 : turn * 6)}`,
+        'data-arrow': `${item.number} ${item.from} ${item.to} ${item.sent} ${item.end} ${item.side} ${item.track} ${item.fate || 'delivered'}`,
+      }),
+      item.fate && !isLate
         ? el('path', { class: 'stop', d: `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` })
         : el('path', { class: isLate ? 'tip late' : 'tip', d: `M${stop} ${y}l${-turn * 9} -4.5v9z` }))
-    const isDiscarded = item.isLate && steps[item.end - 1].crashed && promise().stories?.length > 0
-    const fate = isDiscarded ? ' discarded' : item.isLate ? ' too late' : item.isLost ? ' lost' : ''
-    const label = grid.narrow ? words : withoutFields(words, Math.abs(near - x) - 16 - widthOf(fate, 12, 600), 12)
-    labels.push(labelOf(label + fate, item, near - turn * 12, turn, grid))
+    const ending = item.fate ? ` ${item.fate}` : item.isCopy ? ' (duplicate)' : ''
+    const label = grid.narrow ? item.shortLabel : withoutFields(item.shortLabel, Math.abs(near - x) - 16 - widthOf(ending, 12, 600), 12)
+    labels.push(labelOf(label + ending, item, near - turn * 12, y, turn, grid))
   }
   return [...lines, ...labels]
 }
 
 const STOPPED_HEIGHT = 24
 
-/** Return the messages that never arrive and are drawn below a step of the run that was found. */
-const stoppedAfter = (number) => (isOffTrace() ? [] : (promise().stopped ?? []).filter(([step]) => step === number))
+/**
+ * Return the groups of messages that never arrive and are drawn: the step below which they stand, the step that sent
+ * them, their ends and their text. In a reader's run, these are the messages that an outage has blocked.
+ */
+function stoppedIn(steps) {
+  if (!isOffTrace()) return promise().stopped ?? []
+  const groups = new Map()
+  for (const item of messagesIn(steps).filter((one) => !one.end)) {
+    const since = steps.find((step) => step.number >= item.sent && isCutOff(item, step.after))?.number
+    if (!since) continue
+    const key = JSON.stringify([since, item.sent, item.from, item.shortLabel, !isCutOff(item, steps.at(-1).after)])
+    groups.set(key, [...(groups.get(key) ?? []), item.to])
+  }
+  return [...groups].map(([key, receivers]) => {
+    const [since, sent, from, label, isLate] = JSON.parse(key)
+    return [since, sent, from, receivers[0], `${label} to ${new Intl.ListFormat('en-GB').format(receivers)} is ${isLate ? 'held up' : 'cut off'}`, isLate]
+  })
+}
 
 /** Return a short arrow that ends in mid-air for each group of messages that never arrive. */
 function stoppedOf(steps, grid) {
-  return steps.flatMap(({ number }) => stoppedAfter(number).flatMap(([, sent, from, to, text, isLate], at, all) => {
+  return [...Map.groupBy(stoppedIn(steps), ([number]) => number).values()].flatMap((groups) => groups.flatMap(([number, sent, from, to, text, isLate, isIncidental], at, all) => {
     const side = place[to] >= place[from] ? 1 : -1, x = grid.x(place[from]) + side * 7, stop = x + side * 34
     const y = grid.below(number) - STOPPED_HEIGHT * (all.length - at - 0.4)
     // The label stands beyond the tip, or else on the side with more room, so that it never covers its arrow.
@@ -305,10 +339,10 @@ function stoppedOf(steps, grid) {
     const fitsAhead = widthOf(text, 12, 600) <= (side > 0 ? roomRight : roomLeft)
     const isRight = fitsAhead ? side > 0 : roomRight > roomLeft
     const lines = inTwoLines(text, isRight ? roomRight : roomLeft, 12, 600)
-    const fate = isLate ? 'late' : 'lost'
+    const fate = isIncidental ? 'incidental' : isLate ? 'late' : 'lost'
     return [
       el('path', { class: `track ${fate}`, d: `M${x} ${sent ? grid.y(sent) + 12 : 0}V${y - 7}q0 7 ${side * 7} 7H${stop}` }),
-      el('path', { class: `stop ${fate}`, d: isLate ? `M${stop - side * 5} ${y - 5}l${side * 6} 5l${-side * 6} 5` : `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` }),
+      el('path', { class: `stop ${fate}`, d: isLate || isIncidental ? `M${stop - side * 5} ${y - 5}l${side * 6} 5l${-side * 6} 5` : `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` }),
       ...lines.map((words, line) => el('text', {
         class: `label ${fate}`, x: isRight ? right : left, y: y + (lines.length > 1 ? -4 : 4) + 12 * line, 'text-anchor': isRight ? 'start' : 'end',
       }, words)),
@@ -317,15 +351,15 @@ function stoppedOf(steps, grid) {
 }
 
 /** Return a label above its arrow, next to the receiver; if the column is too narrow, above the row. */
-function labelOf(whole, item, near, turn, grid) {
-  const size = grid.narrow ? 11 : 12, weight = item.isLost ? 600 : 400
+function labelOf(whole, item, near, y, turn, grid) {
+  const size = grid.narrow ? 11 : 12, weight = item.fate ? 600 : 400
   const words = shorten(whole, grid.width - grid.right - grid.text, size, weight)
-  const width = widthOf(words, size, weight), y = grid.y(item.end)
-  const kind = item.isLate ? 'label late' : item.isLost ? 'label lost' : 'label'
-  const room = grid.column - Math.abs(grid.x(place[data.messages[item.message][1]]) - near) - 8
-  if (width < room) return el('text', { class: kind, x: near, y: y - (item.isLost ? 10 : 6), 'text-anchor': turn > 0 ? 'end' : 'start' }, words)
+  const width = widthOf(words, size, weight)
+  const kind = item.fate === 'too late' ? 'label late' : item.fate ? 'label lost' : 'label'
+  const room = grid.column - Math.abs(grid.x(place[item.to]) - near) - 8
+  if (width < room) return el('text', { class: kind, x: near, y: y - (item.fate ? 10 : 6), 'text-anchor': turn > 0 ? 'end' : 'start' }, words)
   const middle = near - turn * Math.min(width / 2, grid.column / 2)
-  return el('text', { class: kind, x: within(grid, middle, width), y: y - (isBlamed({ number: item.end, node: data.messages[item.message][1] }) ? 20 : 16), 'text-anchor': 'middle' }, words)
+  return el('text', { class: kind, x: within(grid, middle, width), y: y - (isBlamed({ number: item.end, node: item.to }) ? 20 : 16), 'text-anchor': 'middle' }, words)
 }
 
 /** On phones the descriptions are hidden, so return a short note for each step that no message triggered. */
@@ -333,12 +367,12 @@ function notesOf(steps, grid) {
   const found = []
   for (const step of steps) {
     const isSplit = step.effects.changes_links && !step.link
-    if (!isSplit && (!grid.narrow || place[step.node] === undefined || step.message >= 0 || !step.note)) continue
+    if (!isSplit && (!grid.narrow || place[step.node] === undefined || step.traffic.taken || !step.note)) continue
     if (isSplit && !grid.narrow) continue
     const weight = isSplit ? 700 : 400, note = shorten(step.note, grid.width - grid.right - grid.text, 11, weight)
     const wanted = isSplit ? grid.text + (grid.width - grid.text) / 2 : grid.x(place[step.node])
     const x = within(grid, wanted, widthOf(note, 11, weight))
-    found.push(el('text', { class: isSplit ? 'label cut' : 'label note', x, y: grid.y(step.number) - (isSplit ? 0 : isBlamed(step) ? 20 : 16), 'text-anchor': 'middle' }, note))
+    found.push(el('text', { class: isSplit ? 'label cut' : 'label note', x, y: grid.y(step.number) - (isSplit ? -12 : isBlamed(step) ? 20 : 16), 'text-anchor': 'middle' }, note))
   }
   return found
 }

@@ -35,15 +35,26 @@ function stateOf(number) {
   return { number, locals, up, flying, cutOff, sides, next, reason, distance: distance(number) }
 }
 
+const NO_TRAFFIC = [[], null, 0, [], [], [], []]
+
 function actionOf(number) {
-  const [kind, node, story, note, isFault, message, sent, crashed, writes = [], code = null, event = '', link = null] = data.actions[number]
-  return { kind, effects: data.effects[kind], node, story, note, isFault: Boolean(isFault), message, sent, crashed: Boolean(crashed), writes, event, link, code: code && { word: code[0], tone: code[1] }, source: code?.[2] ?? '' }
+  const [kind, node, story, note, isFault, crashed, traffic = NO_TRAFFIC, writes = [], code = null, event = '', byOutage, link = null] = data.actions[number]
+  const [expired, taken, isKept, copies, sent, forgotten, vanished] = traffic
+  return {
+    kind, effects: data.effects[kind], node, story, note, isFault: Boolean(isFault), crashed: Boolean(crashed), writes, event, byOutage, link,
+    traffic: { expired, taken, isKept, copies, sent, forgotten, vanished }, code: code && { word: code[0], tone: code[1] }, source: code?.[2] ?? '',
+  }
+}
+
+function messageOf(number) {
+  const [from, to, label, shortLabel, queue, ends] = data.messages[number]
+  return { from, to, label, shortLabel, queue, ends }
 }
 
 /** Return the state of one node, or of all variables where there are no nodes. */
 function localOf(state, at) {
-  const [word, tone, values, phase] = data.locals[at].states[state.locals[at]]
-  return { word, tone, values, phase }
+  const [word, tone, values, phase, workers = []] = data.locals[at].states[state.locals[at]]
+  return { word, tone, values, phase, workers }
 }
 
 /** Return what happens after the run that was found, if it ends in a trap: each step's index and description. */
@@ -60,8 +71,7 @@ function currentRun() {
     const [action, target, breaks] = here.next[edge]
     const after = stateOf(target)
     if (breaks?.includes(tab)) after.distance = 0
-    const writes = !isOffTrace() && promise().datedChanges?.[steps.length]
-    steps.push({ ...actionOf(action), ...(story && { story }), ...(writes && { writes }), number: steps.length + 1, before: here, after })
+    steps.push({ ...actionOf(action), ...(story && { story }), number: steps.length + 1, before: here, after })
     visited.push(after)
     here = after
   }
@@ -99,32 +109,50 @@ function waysOut(visited, at) {
   return here.next.filter((step, edge) => edge !== taken[at] && step[1] !== here.number && isWayOut(step))
 }
 
-/** Return the messages of a run, each with the step that sent it and the step that delivered or lost it. */
+/**
+ * Return the messages of a run, each with the step that sent it and the step that delivered or lost it.
+ *
+ * This compares no messages: each step's `traffic` says which one it means, by a queue and a position. See
+ * `runs/traffic.py`, and `runs/message_log.py`, which numbers the messages of a trace in the same way.
+ */
 function messagesIn(steps) {
-  const waiting = new Map(), found = []
-  const send = (message, sent, isCopy) => {
-    const item = { message, sent, isCopy, end: 0, isLost: false, isLate: false }
-    found.push(item)
-    waiting.set(message, [...(waiting.get(message) ?? []), item])
-    return item
-  }
-  for (const message of steps[0]?.before.flying ?? []) send(message, 0, false)
-  for (const step of steps) {
-    if (step.effects.consumes) {
-      const queue = waiting.get(step.message) ?? []
-      // A set network may deliver a message again; draw that as a copy of the first.
-      const item = queue.find((one) => !one.end) ?? send(step.message, queue[0]?.sent ?? 0, queue.length > 0)
-      item.end = step.number
-      item.isLost = !step.effects.delivers
+  const queues = new Map(), found = []
+  const queueAt = (queue) => queues.get(queue) ?? queues.set(queue, []).get(queue)
+  const add = (message, sent, isCopy) => found[found.push({ ...message, number: found.length, sent, isCopy, end: 0, fate: '' }) - 1]
+  const enqueue = (item, queue, position) => queueAt(queue).splice(position ?? Infinity, 0, Object.assign(item, { queue }))
+  const dequeue = (queue, position) => queueAt(queue).splice(position, 1)[0]
+  const send = ([message, position], sent, isCopy) => enqueue(add(messageOf(message), sent, isCopy), messageOf(message).queue, position)
+
+  for (const message of stateOf(start).flying) send([message], 0, false)
+  for (const { number, effects, traffic, crashed, byOutage } of steps) {
+    const finish = (item, fate) => Object.assign(item, { end: number, fate })
+    for (const [before, after] of traffic.expired) {
+      for (const item of queueAt(before).splice(0)) enqueue(item, after)
+      queueAt(after).sort((a, b) => a.number - b.number)
     }
-    for (const message of step.sent) send(message, step.number, !step.node)
-    for (const item of found) {
-      // An answer disappears when its caller stops waiting.
-      if (!item.end && !step.after.flying.includes(item.message)) Object.assign(item, { end: step.number, isLost: true, isLate: true })
+    if (effects.consumes) {
+      const [queue, position] = traffic.taken, first = queueAt(queue)[position]
+      // A set network may deliver a message again; draw that as a copy of the first.
+      const isAgain = effects.delivers && first.end > 0
+      const item = isAgain ? add(first, first.sent, true) : dequeue(queue, position)
+      if (effects.delivers && traffic.isKept && !isAgain) enqueue(item, queue)
+      finish(item, effects.delivers ? '' : byOutage ? 'dropped' : 'lost')
+    }
+    for (const copy of traffic.copies) send(copy, number, true)
+    for (const message of traffic.sent) send(message, number, false)
+    for (const [queue, position, after] of traffic.forgotten) enqueue(dequeue(queue, position), after)
+    for (const [queue, position, isAnswer] of traffic.vanished) {
+      // The words are those of `describe_fate` in `stopped.py`.
+      const item = dequeue(queue, position)
+      if (isAnswer) finish(item, data.isTimed && crashed ? 'discarded' : 'too late')
+      else finish(item, data.isTimed ? 'merged' : 'lost')
     }
   }
   return found
 }
+
+/** Return whether a message is undelivered, and a state separates it from its receiver. */
+const isCutOff = (item, state) => !item.end && state.cutOff.map(messageOf).some(({ from, to }) => from === item.from && to === item.to)
 
 /**
  * Assign tracks as `layout.py` does: among the messages on one side of a lifeline, the first to arrive gets the
@@ -133,7 +161,7 @@ function messagesIn(steps) {
 function withTracks(messages) {
   const busy = {}
   for (const item of messages.filter((one) => one.end > one.sent).sort((a, b) => b.end - a.end)) {
-    const [from, to] = data.messages[item.message]
+    const { from, to } = item
     item.side = place[to] >= place[from] ? 1 : -1
     const beside = (busy[`${from} ${item.side}`] ??= [])
     item.track = 0

@@ -16,17 +16,26 @@ from everyway.counterexamples.conditions.calls import Prober
 from everyway.counterexamples.roles.machines import event_of
 from everyway.counterexamples.roles.phases import phase_of
 from everyway.counterexamples.runs.recording import caption, diagram_story, mark_tone
+from everyway.counterexamples.runs.traffic import QueuePlace, queue_key, traffic_of
 from everyway.counterexamples.values.expressions import format_in_full, format_value
 from everyway.counterexamples.values.parts import parts_of, values_of
 from everyway.counterexamples.wording.abbreviations import Abbreviations
-from everyway.counterexamples.wording.labels import describe_changes, message_label, node_label
+from everyway.counterexamples.wording.labels import (
+    dates_of,
+    describe_changes,
+    describe_writes,
+    message_label,
+    node_label,
+)
+from everyway.counterexamples.wording.requests import with_request
 from everyway.counterexamples.wording.sentences import calm, told
 from everyway.language.action import EFFECTS, Action, is_fault
 from everyway.language.boundary import boundary_of
+from everyway.language.message import Call, Envelope
 from everyway.language.node import Node, as_declared
-from everyway.language.semantics.deadline_slots import with_deadlines
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
+from everyway.language.workers import has_workers, names_workers, own_fields, view
 from everyway.language.world import World
 
 ORDINARY_CHARS, MAX_LARGE_CHARS = 1_000, 500_000
@@ -94,17 +103,20 @@ class Space:
             Interned(),
         )
         self.locals: list[Interned] = []
+        self._queues = Interned()
 
     def add(self, state: Any) -> int:
         """Return the index of a state, adding it if it is new."""
-        if state not in self._number:
-            if isinstance(self._system, System) and self._system.nodes_with_deadlines:
-                # Equal states occur at different times, so the labels of one run's deadlines would mislead.
-                states, cells = with_deadlines((state.states, state.cells), attrs.evolve)
-                state = attrs.evolve(state, states=states, cells=cells)
-            self._number[state] = len(self.states)
+        key = state, self._dates((state.states, state.cells) if isinstance(state, World) else ())
+        if key not in self._number:
+            self._number[key] = len(self.states)
             self.states.append(state)
-        return self._number[state]
+        return self._number[key]
+
+    def _dates(self, value: Any) -> tuple[str, ...]:
+        """Return the times of the deadlines in a value. Equal values occur at different times of a run."""
+        has_deadlines = isinstance(self._system, System) and self._system.nodes_with_deadlines
+        return dates_of(value) if has_deadlines else ()
 
     def expand(self, number: int) -> list[tuple[Any, int]]:
         """Return the steps out of a state."""
@@ -173,18 +185,19 @@ class Space:
             self.locals.append(Interned())
         edges = self.edges.get(number) if with_steps else None
         reasons = self._reasons(state, distance) if 0 in distance else {}
-        messages = list(state.in_flight()) if is_world else []
+        in_flight = state.in_flight() if is_world else ()
+        messages = [self._message(one, queue_key(one), with_request(one, state)) for one in in_flight]
         return [
-            [self.locals[place](one) for place, one in enumerate(places)],
+            [self.locals[place]((one, self._dates(one))) for place, one in enumerate(places)],
             "".join(_status(state, node) for node in state) if is_world else "1",
-            [self._message(envelope) for envelope in messages],
+            messages,
             self.distances(distance),
             "|".join(" ".join(side) for side in state.sides) if is_world else "",
             0 if edges is None else [self._edge(state, *edge) for edge in edges],
             {tab: self.strings(words) for tab, words in reasons.items()} or 0,
             [
-                self._message(envelope)
-                for envelope in messages
+                message
+                for message, envelope in zip(messages, in_flight, strict=True)
                 if not state.can_reach(envelope.sender, envelope.to)
             ],
         ]
@@ -194,51 +207,73 @@ class Space:
         return [self._action(action, state, self.states[after]), after, *([breaks] if breaks else [])]
 
     def told(self, place: int, since: int = 0) -> list[list[Any]]:
-        """Return the local states of a node from index ``since`` on, each as its label, tone, values and phase.
+        """Return a node's local states from index ``since`` on, each as its label, tone, values, phase and workers.
 
         ``place`` is the node's index. The shared variables, if any, come after the last node.
         """
-        return [self._local(one) for one in list(self.locals[place])[since:]]
+        return [self._local(one) for one, _ in list(self.locals[place])[since:]]
 
     def _local(self, one: Any) -> list[Any]:
         if isinstance(one, tuple) and isinstance(self.states[0], World):
             return ["", "idle", [format_value(value) for value in one]]
         if isinstance(self.states[0], World):
-            fields = [field.name for field in attrs.fields(type(one)) if field.name != "id"]
             word = node_label(one)
             return [
                 calm(word, self.states[0].roster.names),
                 self._tones.get(word, "idle"),
-                [format_value(getattr(one, name)) for name in fields],
+                [format_value(getattr(one, name)) for name in _field_names(one)],
                 phase_of(one, self.state_fields.get(one.id, ())),
+                _worker_values(one),
             ]
         return ["", "idle", [value for _, value in parts_of(one)]]
 
     def _fields(self, place: int) -> list[str]:
-        first = next(iter(self.locals[place]))
+        first, _ = next(iter(self.locals[place]))
         if isinstance(first, tuple) and isinstance(self.states[0], World):
             return list(self.states[0].roster.layout.names)
         if isinstance(self.states[0], World):
-            return [field.name for field in attrs.fields(type(first)) if field.name != "id"]
+            return _field_names(first)
         return [name or "state" for name, _ in parts_of(first)]
 
-    def _message(self, envelope: Any) -> int:
+    def _message(self, envelope: Envelope, key: Envelope, named: Envelope) -> int:
+        """Return the index of a message, given its ``queue_key`` and its copy for display.
+
+        Its row has the sender, the receiver, the label, a short label, the queue, and both ends as text.
+        """
         label = message_label(envelope.message)
-        return self.messages((envelope.sender, envelope.to, label, self._shorten(label)))
+        queue, ends = self._queues(key), f"{named.sender} → {named.to}"
+        return self.messages((envelope.sender, envelope.to, label, self._shorten(label), queue, ends))
+
+    def _traffic(self, action: Action, before: World, after: World) -> tuple[Any, ...]:
+        """Return the fields of a step's ``Traffic``. A message is the index of its row or of its queue."""
+        assert isinstance(self._system, System)
+        traffic, queue = traffic_of(self._system, before, action, after), self._queues
+
+        def added(envelopes: Sequence[Envelope], places: Sequence[QueuePlace]) -> tuple[Any, ...]:
+            pairs = zip(envelopes, places, strict=True)
+            return tuple((self._message(one, place.key, one), place.position) for one, place in pairs)
+
+        return (
+            tuple((queue(old), queue(new)) for old, new in traffic.expired),
+            traffic.taken and (queue(traffic.taken.key), traffic.taken.position),
+            int(traffic.is_kept),
+            added(action.copies, traffic.copies),
+            added(action.sent_by_node, traffic.sent),
+            tuple((queue(place.key), place.position, queue(key)) for place, key in traffic.forgotten),
+            tuple((queue(key), position, int(key.call is Call.ANSWER)) for key, position in traffic.vanished),
+        )
 
     def _action(self, action: Any, before: Any, after: Any) -> int:
         """Return the index of an action.
 
-        Its row has the kind, the node, the description, a short note for phones, whether it is a fault, the message
-        received, the messages sent or copied, whether the node crashed, the shared variables written, for
-        production code the mark, its tone and the source line, its label in the role diagram, and the link that is
-        cut or heals.
+        Its row has the kind, the node, the description, a short note for phones, whether it is a fault, whether the
+        node crashed, the traffic, the changes and the shared variables written, for production code the mark, its tone
+        and the source line, its label in the role diagram, whether an outage causes it, and the link that is cut or
+        heals.
         """
         picks = self._prober.picks(before, action) if self._prober else ()
         if not isinstance(action, Action):
-            return self.actions(
-                ("step", None, told(action, picks=picks), "", int(is_fault(action)), -1, (), 0)
-            )
+            return self.actions(("step", None, told(action, picks=picks), "", int(is_fault(action)), 0))
         # A step of the network has no mark on a lifeline, so its note is the full description.
         note = action.note.removeprefix("timeout: ") or action.label if action.node else told(action)
         mark, source = caption(action, before, after)
@@ -247,18 +282,30 @@ class Space:
             (
                 action.kind.value,
                 action.node,
-                self._shorten(diagram_story(self._system, action, mark, picks)),
+                self._shorten(diagram_story(self._system, before, action, mark, picks)),
                 self._shorten(note),
                 int(action.is_fault),
-                -1 if action.envelope is None else self._message(action.envelope),
-                tuple(self._message(envelope) for envelope in (*action.copies, *action.sent_by_node)),
                 int(action.crashed or action.kind.effects.stops_node),
-                (*edits, *map(str, action.writes)),
+                self._traffic(action, before, after),
+                (*edits, *describe_writes(action)),
                 None if mark is None else (self._shorten(mark), mark_tone(source), source),
                 event_of(action),
+                int(action.by_outage),
                 *([action.link] if action.link else []),
             )
         )
+
+
+def _field_names(node: Node) -> list[str]:
+    return [field.name for field in attrs.fields(type(node)) if field.name not in ("id", "other_workers")]
+
+
+def _worker_values(node: Node) -> list[dict[str, str]]:
+    """Return the fields that each worker of a process has for itself; empty if the first is the only one."""
+    if not (has_workers(node) and names_workers(node, 0)):
+        return []
+    views = (view(node, worker) for worker in range(1 + len(node.other_workers)))
+    return [{name: format_value(getattr(seen, name)) for name in own_fields(node)} for seen in views]
 
 
 def _status(world: World, node: Node) -> str:

@@ -1,6 +1,7 @@
 """Records a run, and chooses which of its steps to show.
 
 ``ordering.py`` puts independent steps into a readable order, and ``recording.py`` turns them into the steps of a trace.
+``traffic.py`` identifies the messages of each step, and ``message_log.py`` numbers them.
 ``continuation.py`` continues a run into its trap, and ``rounds.py`` words what a stalled run repeats. ``folding.py``
 collapses unrelated steps and ``equal_rounds.py``, and ``stopped.py`` selects the undelivered messages to draw.
 ``spans.py`` finds when each clock of a timed run starts and ends, and ``timer_notes.py`` explains its timeouts.

@@ -35,7 +35,7 @@ class Stopped(NamedTuple):
     @property
     def is_late(self) -> bool:
         """Whether they can still arrive."""
-        return self.fate in (_IN_FLIGHT, _HELD)
+        return self.fate in (_IN_FLIGHT, _HELD, _HELD_UP)
 
     @property
     def arrives(self) -> bool:
@@ -46,6 +46,8 @@ class Stopped(NamedTuple):
 MERGED = "merged"
 """The fate of an abandoned request for which an identical one stays in flight."""
 _IN_FLIGHT, _HELD = "is still in flight", "is held"
+_HELD_UP = "is held up"
+"""The fate of a message that an outage has delayed beyond the end of the run."""
 _UNHANDLED = "is never handled"
 _IGNORED = "arrives, but is ignored"
 _Ending = tuple[TraceMessage, int, str]
@@ -70,7 +72,7 @@ def stopped_messages(trace: Trace) -> tuple[Stopped, ...]:
 
 
 def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
-    """Return ``stopped_messages``, and those that a crash cut off, another step overtook, or were sent in vain."""
+    """Return ``stopped_messages``, and those that a fault stopped, another step overtook, or were sent in vain."""
     endings = [
         *_overtaken_messages(trace),
         *_late_at_divergence(trace),
@@ -82,6 +84,9 @@ def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
     if not (endings or held) and all(message.fate is Fate.IN_FLIGHT for message in trace.messages):
         # Without any arrow, it would seem that the nodes do not communicate.
         endings = [(message, message.sent_by, _IN_FLIGHT) for message in trace.messages]
+    blocked = list(_blocked_messages(trace, [*endings, *held]))
+    endings += [ending for ending in blocked if ending[2] == _HELD_UP]
+    held += [ending for ending in blocked if ending[2] != _HELD_UP]
     held += _invisible_messages(trace, [*endings, *held])
     others = (group._replace(is_incidental=True) for group in _group(held))
     return (*_unsent_messages(trace), *_group(endings), *others)
@@ -94,6 +99,25 @@ def _is_held(trace: Trace, message: TraceMessage) -> bool:
     is_blocked = not trace.states[message.sent_by].can_reach(message.sender, message.to)
     fate = describe_fate(message, trace.steps)
     return fate in (MERGED, Fate.CUT_OFF.value) or (is_blocked and message.fate is Fate.IN_FLIGHT)
+
+
+def _blocked_messages(trace: Trace, drawn: Sequence[_Ending]) -> Iterator[_Ending]:
+    """Yield the messages that an outage has blocked and that never arrive: on each link, the first of each kind.
+
+    Those of the last step are left out, because they had no chance to arrive.
+    """
+    if not any(step.kind.effects.changes_links for step in trace.steps):
+        return
+    seen = {(message.sender, message.to, _name(message)) for message, _, _ in drawn}
+    for message in trace.messages:
+        kind = message.sender, message.to, _name(message)
+        if message.fate not in (Fate.IN_FLIGHT, Fate.CUT_OFF) or kind in seen:
+            continue
+        for number in range(message.sent_by, len(trace.steps)):
+            if not trace.states[number].can_reach(message.sender, message.to):
+                seen.add(kind)
+                yield message, number, "is cut off" if message.fate is Fate.CUT_OFF else _HELD_UP
+                break
 
 
 def _invisible_messages(trace: Trace, drawn: Iterable[_Ending]) -> Iterator[_Ending]:

@@ -21,8 +21,10 @@ from everyway.counterexamples.values.expressions import abridge, format_pair, fo
 from everyway.counterexamples.values.parts import Location, values_of
 from everyway.inspection.ownership import namespace_of
 from everyway.language.action import Action, Kind
+from everyway.language.deadlines import Deadline, label_of
 from everyway.language.message import Envelope, Message
 from everyway.language.node import Node, is_managed_field, survives
+from everyway.language.semantics.deadline_slots import with_deadlines
 from everyway.language.semantics.updates import as_seen_in
 from everyway.language.world import World
 from everyway.support.library_files import original_of
@@ -54,6 +56,18 @@ def message_label(message: Any) -> str:
         elif value is not None or declared.default is not None:
             words.append(f"{name}={format_value(value)}")
     return " ".join(words)
+
+
+def dates_of(value: Any) -> tuple[str, ...]:
+    """Return the labels of those deadlines in a value that have the times of a run. Equality ignores these."""
+    found: list[Deadline] = []
+
+    def collect(running: Deadline) -> Deadline:
+        found.append(running)
+        return running
+
+    with_deadlines(value, collect)  # the cache of ``deadlines_in`` may return those of an equal value
+    return tuple(label_of(one) for one in found if label_of(one) != str(one))
 
 
 def with_labels(action: Action) -> Action:

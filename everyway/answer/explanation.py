@@ -107,7 +107,7 @@ def _ways_out(
         saving = [
             action for (action, _), distance in zip(others, found_distances, strict=True) if distance == NEVER
         ]
-        found.append(tuple(dict.fromkeys(told(action, check.system) for action in saving)))
+        found.append(tuple(dict.fromkeys(told(action, check.system, before=before) for action in saving)))
     return tuple(found)
 
 

@@ -138,7 +138,8 @@ def _edges(check: Check, space: _Space, trace: Trace | None) -> Iterator[GraphEd
         arrows: dict[Any, list[str]] = {}
         for action, after in steps:
             if after != state and (state, action) not in taken:
-                arrows.setdefault(after, []).append(told(action, check.system, with_writes=False))
+                text = told(action, check.system, with_writes=False, before=state)
+                arrows.setdefault(after, []).append(text)
         for after, (first, *others) in arrows.items():
             if len(others) >= _MAX_STEPS_PER_ARROW:
                 others = [counted(len(others), "other step")]

@@ -14,6 +14,7 @@ import threading
 from concurrent.futures import Future
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer, ThreadingHTTPServer
+from pathlib import Path
 from socketserver import TCPServer
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
@@ -21,7 +22,7 @@ from urllib.parse import parse_qs, urlsplit
 from attrs import evolve
 
 from everyway.api.report import Report
-from everyway.api.schedules import replay_schedule, spell
+from everyway.api.schedules import replay_schedule, spell_run
 from everyway.api.views.regression import source
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.page import Space, as_html, as_json
@@ -85,15 +86,17 @@ class PageBackend:
         """Return a test of a tab's promise on a path: its initial state, and the dot-separated indices of its steps."""
         if not self._report.verdicts:
             raise UsageError("the model has no promises, so a test would have nothing to assert.")
-        number, steps = start, []
+        number, actions, states = start, [], []
         for edge in filter(None, way.split(".")):
+            states.append(self._space.states[number])
             action, number = self._space.expand(number)[int(edge)]
-            steps.append(spell(action))
+            actions.append(action)
+        steps = spell_run(actions, states)
         check, prop = self._report.check, self._report.verdicts[tab].property
         replay = replay_schedule(evolve(check, properties=[prop]), steps, None)
         is_decided = replay.is_conclusive or replay.violation is not None
         comment = "" if is_decided else "These steps cannot decide the promise, so this test checks all runs."
-        return source(self._report.system, prop.name, steps, comment, check=check)
+        return source(self._report.system, prop.name, steps, comment, check=check, folder=Path.cwd())
 
 
 class _Server(ThreadingHTTPServer):

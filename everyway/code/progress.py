@@ -31,13 +31,14 @@ class Progress:
             "is_paused",
             "positions",
         ),
-        *("snapshot", "unknown"),
+        *("served", "snapshot", "unknown"),
     )
 
     def __init__(self, run: ProcessRun, history: History) -> None:
         self._program, self._id, self.history = run.program, run.id, history
         self.positions, self.due, self.is_paused = run.positions, run.due, run.is_paused
         self.callers, self.callees = run.callers, run.callees
+        self.served = run.served
         self.snapshot, self.unknown = run.snapshot()
         self._content = self.snapshot, history if self.unknown else None
         self._hash = hash(self._content)

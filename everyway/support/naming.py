@@ -63,6 +63,15 @@ def counted(number: int, singular: str, plural: str | None = None) -> str:
     return f"{number:,} {singular if number == 1 else plural or singular + 's'}"
 
 
+def all_of(number: int, singular: str) -> str:
+    """Return the words for all things of a kind.
+
+    >>> all_of(1, "state"), all_of(12, "state")
+    ('the only state', 'all 12 states')
+    """
+    return f"the only {singular}" if number == 1 else f"all {counted(number, singular)}"
+
+
 def singular_of(words: str) -> str | None:
     """Return words with the last one in the singular; None if the ending does not determine that form.
 

@@ -1,17 +1,20 @@
 """In a browser, ``everyway explore`` keeps the reader's run, exports that run, and says what it cannot do."""
 
+import runpy
 import threading
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
 from testkit.racing_designs import LEASE, stale_lease
+from testkit.shop import Store
 
 from everyway import always, check, eventually, possible
 from everyway.api.views import run_page
 from everyway.cli.server import PageBackend, create_server, page_url
 from everyway.models.two_phase_commit import TwoPhaseCommit
-from everyway.testing import CounterexampleFound
+from everyway.testing import CounterexampleFound, load_module
 
 pytestmark = [
     pytest.mark.slow,
@@ -83,7 +86,7 @@ def export(browser):
 
 
 def run_test(source):
-    defined = {}
+    defined = {"__file__": str(Path.cwd() / "test_it.py")}
     exec(source, defined)
     [test] = [value for name, value in defined.items() if name.startswith("test_")]
     test()
@@ -100,6 +103,72 @@ def test_the_export_is_of_the_current_run(commit):
     run_test(harmless)
     with pytest.raises(CounterexampleFound, match="violated by this schedule"):
         run_test(blocking)
+
+
+BOTH_BUY = ("ann: buy", "bob: buy", "receives buy from ann", "receives buy from bob")
+
+
+def test_racing_steps_name_their_requests_and_the_panel_lists_each_worker():
+    with exploring(check(Store(), "first-wins", crashes=0)) as (browser, _):
+        take(browser, *BOTH_BUY)
+        assert rows(browser)[2] == "shop (worker 1) receives buy from ann: begin"
+        assert sorted(
+            browser("[...document.querySelectorAll('.next .what')].map((one) => one.innerText)")
+        ) == [
+            "db receives read-stock from shop (for ann): read",
+            "db receives read-stock from shop (for bob): read",
+        ]
+        panel = " ".join(browser.text("#detail").split())
+        assert "shop (worker 1) caller ann calls {db} doing read shop (worker 2) caller bob" in panel
+        assert "shop (worker 2) caller None bob" in " ".join(browser.text(".diff").split())
+        assert "read-stock shop (for bob) → db" in panel
+        assert "other_workers" not in panel
+
+
+def test_the_export_of_overlapping_requests_is_the_run_that_is_shown():
+    sources = {}
+    with exploring(check(Store(), "first-wins", crashes=0)) as (browser, _):
+        take(browser, *BOTH_BUY)
+        for buyer in ("ann", "bob"):
+            take(browser, f"from shop (for {buyer}): read", "receives stock")
+            _, sources[buyer] = export(browser)
+            browser.press("ArrowLeft", "ArrowLeft")
+    run_test(sources["ann"])
+    with pytest.raises(CounterexampleFound, match="violated by this schedule"):
+        run_test(sources["bob"])
+
+
+COUNTER = """
+from everyway import always
+
+class Counter:
+    def initial(self):
+        return [0]
+
+    def steps(self, state):
+        return [("Add one", state + 1), ("Add two", state + 2)] if state < 2 else []
+
+    def promises(self):
+        return [always(lambda state: state != 2, name="not two")]
+"""
+
+
+def test_an_export_loads_a_model_from_another_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "designs").mkdir()
+    (tmp_path / "designs/counter.py").write_text(COUNTER, encoding="utf-8")
+    model = load_module(tmp_path / "designs/counter.py").Counter()
+    with exploring(check(model, deadlock=False)) as (browser, _):
+        take(browser, "Add one", "Add one")
+        _, own = export(browser)
+        browser.press("Escape")
+        _, found = export(browser)
+    assert own != found
+    for source in (own, found):
+        assert 'load_module(Path(__file__).parent / "designs/counter.py")' in source
+        (tmp_path / "test_it.py").write_text(source, encoding="utf-8")
+        with pytest.raises(CounterexampleFound, match="violated by this schedule"):
+            runpy.run_path(str(tmp_path / "test_it.py"))["test_not_two"]()
 
 
 def test_the_export_can_be_copied_and_saved(commit, tmp_path):

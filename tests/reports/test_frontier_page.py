@@ -46,6 +46,27 @@ def test_each_failing_cell_leads_to_its_run(page):
         assert browser.errors == []
 
 
+def test_a_cell_leads_to_its_run_after_the_reader_has_left_it(page):
+    with Browser(1280, 800) as browser:
+        browser.open(page)
+        headline = browser.text("#head h1")
+        browser.click("a[href='#head']")
+        browser.press("Home", "ArrowRight", "2")
+        browser.wait_for("location.hash.includes('~')")
+        assert browser.text("#head h1") != headline
+        browser.click("a[href='#head']")
+        browser.wait_until(lambda: browser.text("#head h1") == headline)
+        assert browser.text("#walk").startswith("Your run of 2 steps is kept.")
+        assert browser.errors == []
+
+
+def test_the_address_of_a_cell_opens_its_run(page):
+    with Browser(1280, 800) as browser:
+        browser.open(f"file://{page}#run-2")
+        assert browser("location.hash") == "#run-2"
+        assert browser.is_in_view("#run-2[open] summary")
+
+
 def test_the_window_scrolls_to_the_selected_step_and_to_the_explanation(page):
     with Browser(1280, 800) as browser:
         browser.open(page)
