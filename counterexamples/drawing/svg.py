@@ -273,9 +273,10 @@ class _Painter:
                 f'fill="{theme.other_band if area.side else theme.band}"/>'
             )
             words, room = " ".join(area.members), x1 - x0 - 18
-            if text_width(words, SMALL_SIZE, bold=True) > room and len(area.members) > 1:
-                words = f"{area.nodes[0]} +{len(area.members) - 1}"
-            words = shorten(words, SMALL_SIZE, room, bold=True)
+            if text_width(words, SMALL_SIZE, bold=True) > room:
+                others = f" +{len(area.members) - 1}" if len(area.members) > 1 else ""
+                room -= text_width(others, SMALL_SIZE, bold=True)
+                words = shorten(area.nodes[0], SMALL_SIZE, room, bold=True) + others
             plate = theme.other_band if area.side else theme.band
             self.overlay.text(x0 + 9, y0 + 17, words, SMALL_SIZE, theme.wall, "start", bold=True, plate=plate)
 

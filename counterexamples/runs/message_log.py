@@ -87,13 +87,12 @@ class MessageLog:
         self, envelope: Envelope, step: int, copy_of: int | None = None, copied_by: int | None = None
     ) -> int:
         label, short = str(envelope.message), self.shorten(message_label(envelope.message))
-        if self._has_deadlines and dates_of(envelope.message):  # ``str`` has no times
-            label = message_label(envelope.message)
+        is_dated = self._has_deadlines and dates_of(envelope.message)
         message = TraceMessage(
             len(self.messages),
             envelope.sender,
             envelope.to,
-            label,
+            message_label(envelope.message) if is_dated else label,  # ``str`` has no times
             step if copy_of is None else self.messages[copy_of].sent_by,
             Fate.IN_FLIGHT,
             copy_of=copy_of,

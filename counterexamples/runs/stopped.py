@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from everyway.counterexamples.trace import Fate, Kind, Trace, TraceMessage, TraceStep
 from everyway.language.action import Action
+from everyway.language.world import World
 from everyway.support.naming import enumerated
 
 
@@ -106,7 +107,8 @@ def _blocked_messages(trace: Trace, drawn: Sequence[_Ending]) -> Iterator[_Endin
 
     Those of the last step are left out, because they had no chance to arrive.
     """
-    if not any(step.kind.effects.changes_links for step in trace.steps):
+    has_outage = any(step.kind.effects.changes_links for step in trace.steps)
+    if not (has_outage and isinstance(trace.states[0], World)):
         return
     seen = {(message.sender, message.to, _name(message)) for message, _, _ in drawn}
     for message in trace.messages:

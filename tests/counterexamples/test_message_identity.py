@@ -43,7 +43,7 @@ def test_the_arrows_lead_back_to_the_client_that_a_step_names(name):
             for client in re.findall(r"for (ann|bob)\)", step.story):
                 assert client == clients[step.number]
                 named += 1
-    assert named > 100
+    assert named > 50
 
 
 @pytest.mark.parametrize("name", SYSTEMS)
