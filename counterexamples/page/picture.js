@@ -93,7 +93,7 @@ function measureRows() {
     const button = item.querySelector('.pick')
     return item.offsetTop + button.offsetTop + (isNarrow() ? 33 : button.offsetHeight / 2)
   })]
-  const paddings = [$('story').style.paddingTop, ...items.map((item) => item.style.paddingBottom)].map(parseFloat)
+  const paddings = [$('story').style.paddingTop, ...items.map((item) => item.style.paddingBlockEnd)].map(parseFloat)
   return {
     bottom: bottoms.at(-1), y: (number) => middles[number], below: (number) => bottoms[number],
     underneath: (number) => bottoms[number] - paddings[number],  // where the lines below a step begin
@@ -132,7 +132,7 @@ function partitionSidesOf(steps, grid) {
       if (node + 1 < names.length && sideOf(node + 1) === sideOf(left)) continue
       const x = grid.x(left) - grid.column / 2 + 4, y = grid.below(first) + 4, width = grid.column * (node - left + 1) - 8
       const members = groups[sideOf(left)], isWhole = members.length < 2 || widthOf(members.join(' '), 12, 700) <= width - 12
-      const label = shorten(isWhole ? members.join(' ') : `${names[left]} +${members.length - 1}`, width - 12, 12, 700)
+      const label = shorten(isWhole ? members.join(' ') : `${names[left]} +${members.length - 1}`, width - 8, 12, 700)
       found.push([
         el('rect', { class: sideOf(left) ? 'island other' : 'island', x, y, width, height: grid.below(last) - y - 2, rx: 8 }),
         el('text', { class: 'label cut side', x: x + 6, y: y + 14 }, label),
@@ -189,7 +189,7 @@ function rulesOf(grid) {
 /** Return the timers of a timed run's race. */
 const bars = () => (isOffTrace() ? [] : promise().bars ?? [])
 const barsFrom = (number) => bars().filter(([, first]) => first === number)
-const BAR_LABEL_HEIGHT = 18
+const BAR_LABEL_HEIGHT = 24
 
 function barsOf(grid) {
   return bars().map(([node, first, last, , tone, width]) => el('path', {
@@ -205,7 +205,7 @@ function barLabelsOf(grid) {
     const width = widthOf(label, 12, 700) + 8, x = within(grid, barX(grid, node), width)
     const top = grid.underneath(first) + BAR_LABEL_HEIGHT * barsFrom(first).indexOf(bar)
     return el('g', { class: 'bar-label' },
-      el('rect', { x: x - width / 2, y: top, width, height: BAR_LABEL_HEIGHT - 2, rx: 4, fill: `var(--${tone}-fill)` }),
+      el('rect', { x: x - width / 2, y: top, width, height: 16, rx: 4, fill: `var(--${tone}-fill)` }),
       el('text', { x, y: top + 12, fill: `var(--${tone}-ink)` }, label))
   })
 }
@@ -372,7 +372,7 @@ function notesOf(steps, grid) {
     const weight = isSplit ? 700 : 400, note = shorten(step.note, grid.width - grid.right - grid.text, 11, weight)
     const wanted = isSplit ? grid.text + (grid.width - grid.text) / 2 : grid.x(place[step.node])
     const x = within(grid, wanted, widthOf(note, 11, weight))
-    found.push(el('text', { class: isSplit ? 'label cut' : 'label note', x, y: grid.y(step.number) - (isSplit ? -12 : isBlamed(step) ? 20 : 16), 'text-anchor': 'middle' }, note))
+    found.push(el('text', { class: isSplit ? 'label cut' : 'label note', x, y: grid.y(step.number) - (isSplit ? -6 : isBlamed(step) ? 20 : 16), 'text-anchor': 'middle' }, note))
   }
   return found
 }

@@ -22,7 +22,7 @@ from urllib.parse import parse_qs, urlsplit
 from attrs import evolve
 
 from everyway.api.report import Report
-from everyway.api.schedules import replay_schedule, spell_run
+from everyway.api.schedules import replay_schedule, spell_exactly
 from everyway.api.views.regression import source
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.page import Space, as_html, as_json
@@ -86,12 +86,11 @@ class PageBackend:
         """Return a test of a tab's promise on a path: its initial state, and the dot-separated indices of its steps."""
         if not self._report.verdicts:
             raise UsageError("the model has no promises, so a test would have nothing to assert.")
-        number, actions, states = start, [], []
+        number, steps = start, []
         for edge in filter(None, way.split(".")):
-            states.append(self._space.states[number])
-            action, number = self._space.expand(number)[int(edge)]
-            actions.append(action)
-        steps = spell_run(actions, states)
+            before, enabled = self._space.states[number], self._space.expand(number)
+            action, number = enabled[int(edge)]
+            steps.append(spell_exactly(action, before, (other for other, _ in enabled)))
         check, prop = self._report.check, self._report.verdicts[tab].property
         replay = replay_schedule(evolve(check, properties=[prop]), steps, None)
         is_decided = replay.is_conclusive or replay.violation is not None

@@ -168,6 +168,8 @@ def test_a_partition_and_a_delayed_message():
         "n1->>n3: can-commit<br/>(sent in step 1)",
         "n1--xn2: pre-commit is cut off",
         "n1--xn3: pre-commit is cut off",
+        "n1--xn2: commit is cut off",
+        "n1--xn3: commit is cut off",
     ]
     assert statements(trace, "Note over n1,n3: 6. The network splits: C | P1 P2")
 

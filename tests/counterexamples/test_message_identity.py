@@ -4,11 +4,12 @@ import random
 import re
 
 import pytest
+from attrs import frozen
 from testkit.racing_code import Counting
-from testkit.shop import Store
+from testkit.shop import Buy, Store
 
-from everyway import Faults, System, check
-from everyway.api.schedules import follow, spell, spell_run, unknown_name
+from everyway import Faults, Node, Protocol, System, check, choice, durable
+from everyway.api.schedules import follow, spell, spell_exactly, spell_run, unknown_name
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.runs.recording import record
 from everyway.counterexamples.trace import Fate
@@ -70,6 +71,32 @@ def test_a_tag_that_fits_no_step_makes_the_replay_inexact():
     schedule = ["ann: buy", "shop receives buy from ann: begin [worker 3 of ann]"]
     *_, last = follow(System(Store()), schedule)
     assert (len(last.path), last.is_exact) == (3, False)
+
+
+@frozen
+class Coin(Node):
+    side: str = durable("")
+
+    @choice
+    def toss(self):
+        if not self.side:
+            return [self.become(side=side).send("coin", Buy()) for side in ("heads", "tails")]
+
+
+class Toss(Protocol):
+    def nodes(self):
+        return {"coin": Coin()}
+
+
+def test_an_exact_step_matches_one_alternative_of_its_handler():
+    system = System(Toss(), Faults(crashes=1))
+    [start] = system.initial()
+    steps = list(system.steps(start))
+    texts = [spell_exactly(action, start, (other for other, _ in steps)) for action, _ in steps]
+    assert "coin: toss [option 2]" in texts
+    for text, (_, after) in zip(texts, steps, strict=True):
+        assert [run.path[-1].state for run in follow(system, [text])] == [start, after]
+        assert unknown_name(system, text) == ""
 
 
 def run_of(system, *texts):

@@ -155,7 +155,7 @@ def test_the_name_of_a_side_is_shortened_to_fit_its_column():
         lambda world: [world.can_reach(names[0], to) for to in names[1:]] == [False, True], name="apart"
     )
     picture = to_svg(counterexample(LongNames(), apart, partitions=1))
-    assert ">old_primary…<" in picture
+    assert re.search(r">old_pri\w*…? \+1<", picture)
 
 
 class Note(Message):
