@@ -82,12 +82,12 @@ def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
     ]
     held = [(one, _cutting_step(trace, one), _HELD) for one in trace.messages if _is_held(trace, one)]
     endings = [ending for ending in endings if not _is_held(trace, ending[0])]
-    if not (endings or held) and all(message.fate is Fate.IN_FLIGHT for message in trace.messages):
-        # Without any arrow, it would seem that the nodes do not communicate.
-        endings = [(message, message.sent_by, _IN_FLIGHT) for message in trace.messages]
     blocked = list(_blocked_messages(trace, [*endings, *held]))
     endings += [ending for ending in blocked if ending[2] == _HELD_UP]
     held += [ending for ending in blocked if ending[2] != _HELD_UP]
+    if not (endings or held) and all(message.fate is Fate.IN_FLIGHT for message in trace.messages):
+        # Without any arrow, it would seem that the nodes do not communicate.
+        endings = [(message, message.sent_by, _IN_FLIGHT) for message in trace.messages]
     held += _invisible_messages(trace, [*endings, *held])
     others = (group._replace(is_incidental=True) for group in _group(held))
     return (*_unsent_messages(trace), *_group(endings), *others)

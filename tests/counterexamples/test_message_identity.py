@@ -8,9 +8,10 @@ from attrs import frozen
 from testkit.racing_code import Counting
 from testkit.shop import Buy, Store
 
-from everyway import Faults, Node, Protocol, System, check, choice, durable
+from everyway import Faults, Node, Protocol, System, check, choice, durable, never
 from everyway.api.schedules import follow, spell, spell_exactly, spell_run, unknown_name
 from everyway.counterexamples.drawing.layout import lay_out_picture
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.counterexamples.runs.recording import record
 from everyway.counterexamples.trace import Fate
 from everyway.language import Kind
@@ -114,6 +115,17 @@ def test_an_answer_that_nobody_awaits_does_not_displace_an_equal_one():
     messages = record(system, run_of(system, *begin, "api times out", "no longer waits")).messages
     answers = [(one.sent_by, one.fate) for one in messages if one.sender == "counter"]
     assert answers == [(5, Fate.IN_FLIGHT), (7, Fate.TOO_LATE)]
+
+
+def test_a_picture_draws_a_message_that_a_healed_partition_has_held_up():
+    system = System(Store(), Faults(partitions=1))
+    run = run_of(system, "ann: buy")
+    run.append(next(step for step in system.steps(run[-1][1]) if not step[1].can_reach("ann", "shop")))
+    run.append(next(step for step in system.steps(run[-1][1]) if step[0].kind is Kind.HEAL))
+    run.append(next(step for step in system.steps(run[-1][1]) if step[0].node == "bob"))
+    trace = replayed(system, never(lambda world: bool(world["bob"].calls), name="bob buys"), run)
+    [held] = [group for group in lay_out_picture(trace).stopped if group.sender == "ann"]
+    assert (held.text, trace.steps[held.step - 1].kind) == ("buy to shop is held up", Kind.PARTITION)
 
 
 def test_a_picture_draws_each_kind_of_message_that_a_partition_cuts_off():
