@@ -17,6 +17,7 @@ from everyway.counterexamples.runs.recording import record
 from everyway.counterexamples.runs.stopped import MERGED
 
 pytestmark = [
+    pytest.mark.all_rules,
     pytest.mark.slow,
     pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)"),
 ]
@@ -67,7 +68,8 @@ def assert_same_arrows(browser, report, path):
     walks = [] if data["isTimed"] else [random_walk(space, tab["start"], generator) for _ in range(WALKS)]
     path.write_text(as_html(data | space.tables()), encoding="utf-8")
     browser.open(path)
-    assert sorted(browser(ARROWS)) == arrows_of_diagram(continued(report.trace(report.shown())))
+    trace = report.trace(report.verdicts[data["chosen"]])
+    assert sorted(browser(ARROWS)) == arrows_of_diagram(continued(trace))
     for edges, run in walks:
         if edges != tab["taken"]:
             address = f"#{tab['name']}/0~{'.'.join(map(str, edges))}"
