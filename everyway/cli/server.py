@@ -14,6 +14,7 @@ import threading
 from concurrent.futures import Future
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer, ThreadingHTTPServer
+from pathlib import Path
 from socketserver import TCPServer
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
@@ -21,7 +22,7 @@ from urllib.parse import parse_qs, urlsplit
 from attrs import evolve
 
 from everyway.api.report import Report
-from everyway.api.schedules import replay_schedule, spell
+from everyway.api.schedules import replay_schedule, spell_exactly
 from everyway.api.views.regression import source
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.page import Space, as_html, as_json
@@ -87,13 +88,14 @@ class PageBackend:
             raise UsageError("the model has no promises, so a test would have nothing to assert.")
         number, steps = start, []
         for edge in filter(None, way.split(".")):
-            action, number = self._space.expand(number)[int(edge)]
-            steps.append(spell(action))
+            before, enabled = self._space.states[number], self._space.expand(number)
+            action, number = enabled[int(edge)]
+            steps.append(spell_exactly(action, before, (other for other, _ in enabled)))
         check, prop = self._report.check, self._report.verdicts[tab].property
         replay = replay_schedule(evolve(check, properties=[prop]), steps, None)
         is_decided = replay.is_conclusive or replay.violation is not None
         comment = "" if is_decided else "These steps cannot decide the promise, so this test checks all runs."
-        return source(self._report.system, prop.name, steps, comment, check=check)
+        return source(self._report.system, prop.name, steps, comment, check=check, folder=Path.cwd())
 
 
 class _Server(ThreadingHTTPServer):
