@@ -1,10 +1,9 @@
 """Measures what each stage of the automatic search costs, and which bugs and cells it is the first to decide.
 
-    python benchmarks/stages.py [--quick] [--log FILE] [DESIGN ...]
+    python benchmarks/stages.py [--quick] [--without STAGE] [--log FILE] [DESIGN ...]
 
 A design is a folder, a file, FILE:CLASS or FILE:CLASS:fixed. By default these are the designs of the tests and the
-benchmarks. A search ends at its first bug; a stall counts as one if it lasts to the end. The script also runs with
-release 0.10.
+benchmarks. A search ends at its first bug; a stall counts as one if it lasts to the end.
 """
 
 from __future__ import annotations
@@ -23,8 +22,9 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
-from everyway import Protocol, Shared, climb
+from everyway import Protocol, Shared, assume, climb
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.automatic.frontier.planning import plan
 from everyway.explorer.control.memory import reduced_gc
 from everyway.language import EverywayError
 from everyway.reports.frontier_table import cell
@@ -36,8 +36,11 @@ if TYPE_CHECKING:
 
 ROOT = Path(__file__).resolve().parents[1]
 OWN_DESIGNS = ("tests/designs/drafts", "tests/designs/pairs", "benchmarks/designs", "benchmarks/mistakes.py")
-COLUMNS = ("work", "seconds", "bugs", "cells", "raised")
-"""``cells`` got their first answer. ``raised`` counts their later changes."""
+COLUMNS = ("work", "seconds", "bugs", "cells", "raised", "scope")
+"""``cells`` got their first answer, and ``raised`` counts their later changes. ``scope`` counts the changes in what else
+a pass covers: its bound, larger sizes and combinations of faults."""
+PAIRS = ROOT / "tests/designs/pairs"
+DEFAULT_FAULTS = ("losses", "duplicates", "crashes", "restarts", "partitions", "premature", "suspicions")
 OUTLIER_FACTOR = 3
 
 
@@ -49,6 +52,7 @@ class Ledger:
         self.bug_stage = ""
         self._stage, self._work, self._seconds = "single faults", 0.0, time.process_time()
         self._cells: dict[tuple[str, str], str] = {}
+        self._scopes: dict[str, object] = {}
 
     def on_progress(self, search: Progress) -> None:
         """Take note of a running search, and end it at a bug that has a run."""
@@ -73,6 +77,9 @@ class Ledger:
                 if known.number and known.text != self._cells.get(key):
                     row["raised" if key in self._cells else "cells"] += 1
                     self._cells[key] = known.text
+            scope = (found.bound, standing.wider, standing.sizes, standing.any_of)
+            row["scope"] += scope != self._scopes.get(standing.property.name, scope)
+            self._scopes[standing.property.name] = scope
 
 
 def designs_in(argument: str) -> Iterator[str]:
@@ -91,15 +98,25 @@ def designs_in(argument: str) -> Iterator[str]:
                     yield f"{file}:{name}:fixed"
 
 
+def load_design(design: str) -> tuple[Any, Any]:
+    """Return the model and the promises. A design in ``PAIRS`` assumes away the faults that its file does not name."""
+    file, name, *flags = design.split(":")
+    module = load_module(file)
+    kind = getattr(module, name)
+    if Path(file).resolve().parent == PAIRS and issubclass(kind, Protocol):
+        absent = [one for one in DEFAULT_FAULTS if one not in getattr(module, "NOT_ASSUMED", ())]
+        kind = type(name, (kind,), {"assumes": (assume(**dict.fromkeys(absent, 0) | module.FAULTS),)})
+    return kind(**dict.fromkeys(flags, True)), getattr(module, "promises", None)
+
+
 @reduced_gc()
 def measure(design: str, *, is_quick: bool) -> dict[str, Any]:
     """Search one design as ``everyway check`` does."""
-    file, name, *flags = design.split(":")
-    module, ledger = load_module(file), Ledger()
-    model = getattr(module, name)(**dict.fromkeys(flags, True))
+    model, promises = load_design(design)
+    ledger = Ledger()
     found = climb(
         model,
-        getattr(module, "promises", None),
+        promises,
         within=math.inf,
         max_work=DEFAULT_WORK,
         stop_at_bug=True,
@@ -116,7 +133,7 @@ def measure(design: str, *, is_quick: bool) -> dict[str, Any]:
 
 def print_totals(results: Iterable[dict[str, Any]]) -> None:
     """Print one row for each stage."""
-    totals: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    totals: defaultdict[str, Counter[str]] = defaultdict(Counter, {one.name: Counter() for one in plan.STAGES})
     for result in results:
         for stage, row in result["stages"].items():
             totals[stage].update(row)
@@ -156,9 +173,13 @@ def main() -> None:
     )
     parser.add_argument("--quick", action="store_true")
     parser.add_argument(
+        "--without", choices=[one.name for one in plan.STAGES], metavar="STAGE", help="leaves out a stage"
+    )
+    parser.add_argument(
         "--log", type=Path, help="keeps the results, so that a later run adds only other designs"
     )
     options = parser.parse_args()
+    plan.STAGES = [stage for stage in plan.STAGES if stage.name != options.without]
     results = (
         json.loads(options.log.read_text(encoding="utf-8")) if options.log and options.log.exists() else {}
     )
