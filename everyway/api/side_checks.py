@@ -1,43 +1,40 @@
-"""Runs smaller checks beside a long search: with fewer faults, and within a bound if a counter keeps growing.
+"""Pauses a long search for smaller checks: with fewer faults, and within a bound if a counter keeps growing.
 
-They can only add failures. A violation under fewer faults is replayed as a run of the user's check, and fills a verdict
-that the search has left undecided. A failure within a tried bound has a report of its own (``growth_trial.py``).
+They can only add failures. The automatic search chooses those with fewer faults (``smaller_checks.py``), and their
+violations fill the verdicts that the search has left undecided. A failure within a tried bound has a report of its
+own (``growth_trial.py``).
 """
 
 from __future__ import annotations
 
-import gc
 import math
 import time
-from collections import deque
-from collections.abc import Callable, Collection
-from functools import cached_property, partial
+from collections.abc import Callable, Collection, Mapping
+from functools import cached_property
 
 from attrs import evolve
 
 from everyway.answer.record import is_safety
 from everyway.explorer import Check, Outcome, Statistics, Verdict
-from everyway.explorer.conclusion.fewer_faults import replay_violation, smaller_budgets, try_faults
-from everyway.explorer.control.deadline import try_until
-from everyway.explorer.control.memory import release_freed_memory
+from everyway.explorer.conclusion.fewer_faults import REPAIRS
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.probe import GrowthWatch
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
-from everyway.language.semantics.bound import NO_BOUND
+from everyway.language import System
 from everyway.support.errors import ModelError
+lazy from everyway.automatic.frontier.smaller_checks import SmallerChecks
 
 from .growth_trial import GrowthNote, TrialOfGrowth, describe_possible_end
 from .report import Report
 
 WORK_SHARE = 0.2
-"""A search with fewer faults starts only if its limit, with the work of the earlier ones, fits into this share of the
+"""A check with fewer faults starts only if its limit, with the work of the earlier ones, fits into this share of the
 main search's work. Most of them end far below their limit."""
 WORK_WITHOUT_END = 6.0
 """Their total work, in units of about a second, if the main search seems endless or has reached its limit on states."""
-FIRST_WORK, WORK_FACTOR, LAST_WORK = 0.5, 3, 4.5
-"""The first limit of each search, its increase for the next attempt, and the last limit, which bounds the memory."""
-SETUP_WORK = 0.05
+FIRST_WORK = 0.5
+"""The automatic search starts once its share is this much, so that a short check does not even import it."""
 MAX_FORECAST_FACTOR = 4
 """The queued states of the main search count as its work too, up to this multiple of the work so far."""
 REDUCED_WEIGHT = 0.25
@@ -81,15 +78,24 @@ class SideChecks:
         self._tries_bound = tries_bound
         self._accepts_stall = accepts_stall
         self._trial = TrialOfGrowth(check, began, accepts_stall=accepts_stall)
-        budgets = smaller_budgets(check) if tries_faults else []
-        self._waiting = deque((faults, FIRST_WORK) for faults in budgets)
-        """The budgets that are still to be searched, each with its next limit on work."""
-        self._work = 0.0
-        self._error: ModelError | None = None
-        """The error of a handler that was found under fewer faults. Any violation takes precedence."""
+        self._tries_faults = tries_faults and _has_fewer_faults(check)
+        self._smaller: SmallerChecks | None = None
         self.watch = GrowthWatch()
-        self.violations: dict[str, Verdict] = {}
+
+    @property
+    def violations(self) -> Mapping[str, Verdict]:
         """By claim, the violations that were found under fewer faults."""
+        return {} if self._smaller is None else self._smaller.violations
+
+    @property
+    def _error(self) -> ModelError | None:
+        """The error of a handler that was found under fewer faults. Any violation takes precedence."""
+        return None if self._smaller is None else self._smaller.error
+
+    def close(self) -> None:
+        """Free the tables of the smaller checks."""
+        if self._smaller is not None:
+            self._smaller.close()
 
     # Running the checks. ``violated`` has the claims that the main search has found violated.
 
@@ -120,38 +126,19 @@ class SideChecks:
             self._trial.run(self.watch.growth, None, self._goes_on)
 
     def _try_fewer_faults(self, total_work: float, violated: Collection[str] = ()) -> None:
-        while self._waiting and not self._trial.has_failed:
-            faults, max_work = self._waiting[0]
-            if self._work + max_work > total_work:
-                return
-            known = {*violated, *self.violations}
-            promises = _open_promises(self._own_check, known)
-            if not promises or self._is_answered(known):
-                return
-            self._waiting.popleft()
-            check = evolve(self._own_check, properties=promises)
-            bound = NO_BOUND if self.watch.growth is None else self.watch.growth.bound
-            tried = try_faults(check, faults, bound, max_work, time.monotonic() - self._began)
-            self._work += SETUP_WORK + tried.work
-            self._error = self._error or tried.error
-            for verdict in tried.violations:
-                self.violations.setdefault(claim_of(verdict.property), verdict)
-            if (
-                tried.stopped_by == StopReason.DECIDED and tried.violations
-            ):  # other promises may be violated later
-                self._waiting.append((faults, max_work))
-            elif tried.stopped_by == StopReason.MAX_WORK and max_work < LAST_WORK:
-                self._waiting.append((faults, WORK_FACTOR * max_work))
-            if tried.stopped_by == StopReason.MAX_MEMORY:
-                self._waiting.clear()
-            if tried.stopped_by == StopReason.MAX_MEMORY or max_work > FIRST_WORK:
-                gc.collect()  # the discarded states would count against the memory limit of the main search
-                release_freed_memory()
+        def is_open() -> bool:
+            return not (self._trial.has_failed or self._is_answered({*violated, *self.violations}))
 
-    @cached_property
-    def _own_check(self) -> Check:
-        """The check on another instance of its system, so that the main search keeps its counts and applied rules."""
-        return evolve(self._check, system=self._check.system.again()).with_implicit_promises()
+        if not (self._tries_faults and total_work >= FIRST_WORK and is_open()):
+            return
+        if self._smaller is None:
+            seconds = self._check.limits.max_seconds
+            left = math.inf if seconds is None else max(0.0, self._began + seconds - time.monotonic())
+            self._smaller = SmallerChecks(self._check, left)
+        if self.watch.growth is not None:
+            self._smaller.add_growth(self.watch.growth)
+        while is_open() and self._smaller.run_next(total_work):
+            pass
 
     # Ending the search.
 
@@ -263,8 +250,8 @@ class SideChecks:
         """Replay a violation once more if the reported check has another bound, or more copies."""
         if check.system is self._check.system:
             return verdict
-        replay = partial(replay_violation, check.with_implicit_promises(), verdict, self._own_check.system)
-        return try_until(math.inf, replay)
+        assert self._smaller is not None
+        return self._smaller.as_run_of(check.with_implicit_promises(), verdict)
 
 
 def expected_work(statistics: Statistics) -> float:
@@ -273,6 +260,13 @@ def expected_work(statistics: Statistics) -> float:
         return REDUCED_WEIGHT * statistics.work
     expanded = max(1, statistics.states - statistics.queued)
     return statistics.work * min(MAX_FORECAST_FACTOR, statistics.states / expanded)
+
+
+def _has_fewer_faults(check: Check) -> bool:
+    """Return whether a check allows a fault that a smaller one can omit. A replay would ignore time bounds."""
+    if not isinstance(check.system, System) or check.time_mode.is_timed:
+        return False
+    return any(budget for kind, budget in check.system.faults if kind not in REPAIRS)
 
 
 def _open_promises(check: Check, violated: Collection[str]) -> list[Property]:

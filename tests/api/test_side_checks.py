@@ -1,6 +1,7 @@
 """A long check also tries fewer faults. They only propose runs, which fill verdicts that would be undecided."""
 
 import importlib
+import math
 from unittest.mock import Mock
 
 import pytest
@@ -11,10 +12,15 @@ import everyway as ew
 from everyway.api import side_checks
 from everyway.api.check import run
 from everyway.api.frontier import survival
+from everyway.automatic.frontier import dispatcher
+from everyway.automatic.frontier.checks import tasks
+from everyway.automatic.frontier.planning import plan
+from everyway.automatic.frontier.smaller_checks import SmallerChecks
 from everyway.cli.program import app
 from everyway.explorer import Check, Statistics
-from everyway.explorer.conclusion.fewer_faults import smaller_budgets, try_faults
-from everyway.language.semantics.bound import NO_BOUND, Bound
+from everyway.explorer.conclusion.fewer_faults import replay_error, replay_violation
+from everyway.explorer.engines.bounded_search import schedule_of_error
+from everyway.explorer.growth.parts import GrowingPart, Growth
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
 
 pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
@@ -136,21 +142,76 @@ def results(report):
     return [(verdict.outcome.value, verdict.length, verdict.is_shortest) for verdict in report.verdicts]
 
 
-def test_repairs_and_targets_are_never_lowered():
+@pytest.fixture
+def tasks_run(monkeypatch):
+    """The checks that the automatic search runs."""
+    started = []
+
+    def run_task(task, *arguments):
+        started.append(task)
+        return tasks.run(task, *arguments)
+
+    monkeypatch.setattr(dispatcher, "run", run_task)
+    return started
+
+
+def finished(smaller, total_work=math.inf):
+    while smaller.run_next(total_work):
+        pass
+    smaller.close()
+    return smaller
+
+
+@ew.always
+def reads_budgets(world):
+    """No result of it follows from another, so each budget gets a check."""
+    return world.faults_left("losses") >= 0
+
+
+def test_repairs_and_targets_are_never_lowered(tasks_run):
     repairs = {"restarts": 2, "heals": 3}
-    check = Check.of(Service(), losses="any:Hint", crashes="2:server", partitions=3, **repairs)
+    check = Check.of(Service(), reads_budgets, losses="any:Hint", crashes="2:server", partitions=3, **repairs)
+    finished(SmallerChecks(check, math.inf))
+    counted = [{kind: budget for kind, budget in task.faults if budget} for task in tasks_run]
     singles = [{}, {"losses": "1:Hint"}, {"crashes": "1:server"}, {"partitions": 1}]
-    assert smaller_budgets(check) == [ew.Faults(**single, **repairs) for single in singles]
+    assert [ew.Faults(**budgets) for budgets in counted[:4]] == [
+        ew.Faults(**one, **repairs) for one in singles
+    ]
+    assert {(task.faults.restarts.count, task.faults.heals.count) for task in tasks_run} == {(2, 3)}
 
 
-def test_no_check_repeats_itself_or_ignores_its_time_bounds():
-    assert smaller_budgets(Check.of(Service(), losses=1)) == [ew.Faults()]
-    assert (
-        smaller_budgets(
-            Check.of(Service(), losses=2, timing=ew.Timing(delay="1ms", timeouts={"client": "9ms"}))
-        )
-        == []
+@pytest.mark.parametrize(
+    ("options", "tried"),
+    [
+        ({"losses": 1}, {0}),
+        ({"losses": 2}, {0, 1}),
+        ({"losses": 0}, set()),
+        ({"losses": 2, "timing": ew.Timing(delay="1ms", timeouts={"client": "9ms"})}, set()),
+    ],
+    ids=["one fault", "two faults", "no fault", "time bounds"],
+)
+def test_no_check_repeats_itself_or_ignores_its_time_bounds(tasks_run, options, tried):
+    side = side_checks.SideChecks(
+        Check.of(Service(), reads_budgets, **options), 0, None, needs_one_failure=True
     )
+    side.keep_pace(100)
+    side.close()
+    assert {task.faults.losses.count for task in tasks_run} == tried
+
+
+def test_each_check_waits_until_its_limit_fits_into_the_share(tasks_run):
+    side = side_checks.SideChecks(Check.of(TwoBugs(), second, premature=2), 0, None, needs_one_failure=True)
+    limits = []
+    for work in (2.4, 2.5):
+        side.keep_pace(work)
+        limits.append([task.max_work for task in tasks_run])
+    side.close()
+    assert limits == [[], [0.5]]
+
+
+def test_a_check_leaves_no_tables_behind(at_once, tasks_run):
+    ew.check(TwoBugs(), premature=2)
+    assert (bool(tasks_run), len(tasks._checkers)) == (True, 0)
 
 
 @pytest.mark.parametrize(
@@ -166,16 +227,25 @@ def test_no_check_repeats_itself_or_ignores_its_time_bounds():
 )
 def test_the_replay_rejects_a_run_that_needs_the_smaller_budget(retries, promise, budgets, lowered):
     model = Service(retries)
-    smaller = ew.Faults(**budgets | lowered)
-    assert len(try_faults(Check.of(model, promise, faults=smaller), smaller, NO_BOUND, 1, 0).violations) == 1
-    assert try_faults(Check.of(model, promise, **budgets), smaller, NO_BOUND, 1, 0).violations == []
+    smaller = Check.of(model, promise, **budgets | lowered)
+    [proposed] = ew.check(model, promise, **budgets | lowered).verdicts
+
+    def replayed_in(check):
+        return replay_violation(check, proposed, smaller.system, has_withheld_copy=False)
+
+    assert replayed_in(smaller).outcome is ew.Outcome.VIOLATED
+    assert replayed_in(Check.of(model, promise, **budgets)) is None
 
 
 @pytest.mark.parametrize("kind", [ew.recoverable, ew.eventually])
-def test_a_run_that_only_leaves_the_tried_bound_is_no_violation(kind):
+def test_a_run_that_only_leaves_the_tried_bound_is_no_violation(tasks_run, kind):
     arrives = kind(lambda world: world["walker"].position == 13, name="arrives")
-    check = Check.of(TwoBugs(), arrives, premature=2)
-    assert try_faults(check, ew.Faults(), Bound.parse("walker.position=3"), 1, 0).violations == []
+    smaller = SmallerChecks(Check.of(TwoBugs(), arrives, premature=2, max_states=8), math.inf)
+    smaller.add_growth(
+        Growth("walker.position", 4, "3", parts=(GrowingPart("walker.position", (0, 1, 2, 3)),))
+    )
+    assert finished(smaller).violations == {}
+    assert "walker.position=3" in {task.bound.argument for task in tasks_run}
 
 
 @pytest.mark.parametrize("kind", [ew.recoverable, ew.eventually])
@@ -235,10 +305,13 @@ def test_one_run_ends_an_assertion(large, options):
     assert "shortest" not in failure.value.trace.summary
 
 
-def test_assert_survives_tries_them_too(at_once):
-    with pytest.raises(CounterexampleFound, match=r"is done violated in .*\n.*losses ≤ 2"):
+def test_assert_survives_decides_single_faults_if_its_own_budget_is_too_large(monkeypatch):
+    monkeypatch.setattr("everyway.automatic.frontier.planning.state.PlanState.samples", lambda *_: [])
+    stages = [stage for stage in plan.STAGES_FOR_GOALS if stage.name != "the given faults"]
+    monkeypatch.setattr(plan, "STAGES_FOR_GOALS", stages)
+    monkeypatch.setattr(plan, "PASS_SCALES", (1,))
+    with pytest.raises(CounterexampleFound, match=r"is done is broken by 1 loss"):
         assert_survives(Service(), ew.recoverable(is_done), losses=2)
-    assert assert_survives(Service(), gives_up_only_when_quiet, losses=2).is_done
 
 
 def test_a_long_search_of_assert_survives_ends_at_its_own_first_run(monkeypatch):
@@ -259,7 +332,7 @@ def test_a_search_that_a_run_has_ended_can_be_resumed(large, tmp_path):
 
 def test_ctrl_c_in_a_smaller_check_stops_the_search_and_saves_it(at_once, monkeypatch, tmp_path):
     with monkeypatch.context() as patch:
-        patch.setattr(side_checks, "try_faults", Mock(side_effect=KeyboardInterrupt))
+        patch.setattr(dispatcher, "run", Mock(side_effect=KeyboardInterrupt))
         report = ew.check(TwoBugs(), premature=2, checkpoints=tmp_path)
         with pytest.raises(KeyboardInterrupt):
             assert_holds(TwoBugs(), premature=2)
@@ -320,9 +393,13 @@ def test_a_failed_assert_does_not_replace_an_expected_violation(large):
 
 
 def test_the_replay_rejects_an_error_that_the_check_does_not_reach():
+    smaller = Check.of(Asserting(max_falls=0), crashes=1, restarts=1)
+    with pytest.raises(ew.ModelError) as failure:
+        run(smaller)
+
     def error_under(**budgets):
         check = Check.of(Asserting(max_falls=0), **budgets)
-        return try_faults(check, ew.Faults(crashes=1, restarts=1), NO_BOUND, 1, 0).error
+        return replay_error(check, schedule_of_error(failure.value), smaller.system)
 
     assert len(error_under(crashes=2, restarts=2).run) == 2
     assert error_under(crashes=2) is None

@@ -1,15 +1,16 @@
 """A run that fewer faults propose, and that the replay accepts, is a counterexample to the check with all faults."""
 
+import math
+
 from hypothesis import strategies as st
 from testkit.generated_systems import Case, cases
 from testkit.random_cases import tried
 
 from everyway import Limits, Outcome, always, always_eventually, every_step, recoverable
 from everyway.answer.traces import trace_for
+from everyway.automatic.frontier.smaller_checks import SmallerChecks
 from everyway.explorer import Check, explore
-from everyway.explorer.conclusion.fewer_faults import smaller_budgets, try_faults
 from everyway.invariants import no_deadlock
-from everyway.language.semantics.bound import NO_BOUND
 
 
 def total(world) -> int:
@@ -32,7 +33,10 @@ def test_the_whole_search_agrees_with_every_accepted_run(case: Case, goal: int):
     held = {verdict.property.name for verdict in whole.verdicts() if verdict.outcome is Outcome.HOLDS}
     for promises in (safety, progress):  # a smaller search ends at its first violation of safety
         check = Check(case.system(), promises, limits=limits)
-        for faults in smaller_budgets(check):
-            for verdict in try_faults(check, faults, NO_BOUND, max_work=0.1, spent_seconds=0).violations:
-                assert verdict.property.name not in held
-                trace_for(check, verdict)  # it raises unless the run violates the promise
+        smaller = SmallerChecks(check, math.inf)
+        while smaller.run_next(total_work=1):
+            pass
+        smaller.close()
+        for verdict in smaller.violations.values():
+            assert verdict.property.name not in held
+            trace_for(check, verdict)  # it raises unless the run violates the promise

@@ -50,6 +50,8 @@ class TaskBuilder:
         except EverywayError, ValueError, AssertionError:  # from a bound or a validator
             return None
         max_states = request.width * MAX_DEPTH if request.is_sample else None
+        if (base := self._evidence.template.base) is not None and base.limits.max_states is not None:
+            max_states = min(base.limits.max_states, max_states or base.limits.max_states)
         known_moves = self._state.budget.known_moves(self._space.parameters_of(config))
         is_wide = request.width > SAMPLE_WIDTH
         bounding = self._evidence.bounding
