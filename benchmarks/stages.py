@@ -37,11 +37,13 @@ if TYPE_CHECKING:
 ROOT = Path(__file__).resolve().parents[1]
 OWN_DESIGNS = ("tests/designs/drafts", "tests/designs/pairs", "benchmarks/designs", "benchmarks/mistakes.py")
 COLUMNS = ("work", "seconds", "bugs", "cells", "raised", "scope")
-"""``cells`` got their first answer, and ``raised`` counts their later changes. ``scope`` counts the changes in what else
-a pass covers: its bound, larger sizes and combinations of faults."""
+"""``cells`` got their first answer, and ``raised`` counts their later changes. ``scope`` counts the changes in what
+else a pass covers: its bound, larger sizes and combinations of faults."""
 PAIRS = ROOT / "tests/designs/pairs"
 DEFAULT_FAULTS = ("losses", "duplicates", "crashes", "restarts", "partitions", "premature", "suspicions")
 OUTLIER_FACTOR = 3
+FURTHER = "further searches"
+"""Stands for a stage if a bug was found by another search: with slow choices, under a cut, or with fair repairs."""
 
 
 class Ledger:
@@ -53,9 +55,11 @@ class Ledger:
         self._stage, self._work, self._seconds = "single faults", 0.0, time.process_time()
         self._cells: dict[tuple[str, str], str] = {}
         self._scopes: dict[str, object] = {}
+        self._search: Progress | None = None
 
     def on_progress(self, search: Progress) -> None:
         """Take note of a running search, and end it at a bug that has a run."""
+        self._search = search
         if search.work > self._work:
             preview = search.preview()
             has_run = any(found.verdict.path for found in preview.mistakes)
@@ -70,7 +74,8 @@ class Ledger:
         row["work"] += work - self._work
         row["seconds"] += now - self._seconds
         self._work, self._seconds = work, now
-        self.bug_stage = (self.bug_stage or self._stage) if has_bug else ""
+        is_own = self._search is None or self._search.has_found_bug or bool(self._search.stalled)
+        self.bug_stage = (self.bug_stage or (self._stage if is_own else FURTHER)) if has_bug else ""
         for standing in found.standings:
             for kind in found.kinds:
                 key, known = (standing.property.name, kind), cell(standing, kind)
@@ -133,7 +138,9 @@ def measure(design: str, *, is_quick: bool) -> dict[str, Any]:
 
 def print_totals(results: Iterable[dict[str, Any]]) -> None:
     """Print one row for each stage."""
-    totals: defaultdict[str, Counter[str]] = defaultdict(Counter, {one.name: Counter() for one in plan.STAGES})
+    totals: defaultdict[str, Counter[str]] = defaultdict(
+        Counter, {one.name: Counter() for one in plan.STAGES}
+    )
     for result in results:
         for stage, row in result["stages"].items():
             totals[stage].update(row)
