@@ -64,6 +64,7 @@ class Ledger:
             preview = search.preview()
             has_run = any(found.verdict.path for found in preview.mistakes)
             self.add(preview, search.work, has_bug=has_run or bool(search.stalled))
+            self._add_scopes(preview)
             if has_run:
                 raise KeyboardInterrupt
         self._stage = search.stage
@@ -82,8 +83,12 @@ class Ledger:
                 if known.number and known.text != self._cells.get(key):
                     row["raised" if key in self._cells else "cells"] += 1
                     self._cells[key] = known.text
-            scope = (found.bound, standing.wider, standing.sizes, standing.any_of)
-            row["scope"] += scope != self._scopes.get(standing.property.name, scope)
+
+    def _add_scopes(self, preview: Frontier) -> None:
+        """Charge the changes of scope. The final result is left out: its last steps belong to no stage."""
+        for standing in preview.standings:
+            scope = (preview.bound, standing.wider, standing.sizes, standing.any_of)
+            self.stages[self._stage]["scope"] += scope != self._scopes.get(standing.property.name, scope)
             self._scopes[standing.property.name] = scope
 
 

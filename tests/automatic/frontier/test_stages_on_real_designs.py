@@ -27,27 +27,27 @@ FIRST_TO_DECIDE = {
     "two copies": (f"{PAIRS}/sweeper.py:Wrong", "bugs"),
     "any number of faults": (f"{PAIRS}/lock_order.py:Right", "raised"),
     "more faults": (f"{PAIRS}/endless_refusals.py:Right", "raised"),
-    "long runs": (f"{DRAFTS}/dhcp.py:Right", "scope"),
     "larger sizes": ("benchmarks/mistakes.py:HalfIsMajority", "bugs"),
-    "the largest bound": (f"{DRAFTS}/gap_repair.py:Right", "scope"),
 }
 """For a stage: a design, and the column of the benchmark in which the stage is the first to decide something there."""
-COSTLY = {"safety", "cheap cells", "probes", "long runs", "larger sizes", "the largest bound"}
+COSTLY = {"safety", "cheap cells", "probes", "larger sizes"}
 WITHOUT_DESIGN = {
     "no narrowing",
     "a larger bound",
     "the table",
     "undecided cells",
     "smaller bounds",
+    "long runs",
     "more copies",
     "combinations",
     "pairs of sizes",
     "undecided neighbours",
     "deep bugs",
+    "the largest bound",
     "remaining cells",
     "undecided sizes",
 }
-"""Most of these run only on large models or on those with parameters. Add no stage here."""
+"""Most of these run only on large models, or late in the search of a right one. Add no stage here."""
 
 
 class _DecidedError(Exception):
