@@ -16,7 +16,7 @@ from deep_mutants import MUTANTS
 from famous_bugs import BUGS
 
 from everyway import climb
-from everyway.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
 
 
 def cpu_seconds() -> float:

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from everyway import climb
-from everyway.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
 
 LIBRARY = Path(__file__).resolve().parents[1] / "models"
 MAX_MISSED = 1

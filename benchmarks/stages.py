@@ -23,16 +23,16 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from everyway import Protocol, Shared, assume, climb
-from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.automatic.frontier.planning import plan
+from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.explorer.automatic.frontier.planning import plan
 from everyway.explorer.control.memory import reduced_gc
 from everyway.language import EverywayError
 from everyway.reports.frontier_table import cell
 from everyway.testing import load_module
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Frontier
-    from everyway.automatic.frontier.results.progress import Progress
+    from everyway.explorer.automatic.frontier.frontier import Frontier
+    from everyway.explorer.automatic.frontier.results.progress import Progress
 
 ROOT = Path(__file__).resolve().parents[1]
 OWN_DESIGNS = ("tests/designs/drafts", "tests/designs/pairs", "benchmarks/designs", "benchmarks/mistakes.py")

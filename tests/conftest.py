@@ -124,7 +124,7 @@ def installed_postgres():
 def results_are_no_conditions():
     """Fail if everyway's own code tests the truth of a result, which is no test for None."""
     from everyway import Report, Verdict
-    from everyway.automatic.frontier.frontier import Frontier, Standing
+    from everyway.explorer.automatic.frontier.frontier import Frontier, Standing
 
     def guard(self):
         caller = sys._getframe(1)

@@ -27,7 +27,7 @@ from .record import CheckRecord
 from .repair_advice import advise_on_failure, describe_recovery
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Break, Frontier
+    from everyway.explorer.automatic.frontier.frontier import Break, Frontier
 
 MIN_SPILLED_BYTES = 1 << 20
 """If the states take less memory than this, something else has used it up, and ``--spill`` cannot help."""

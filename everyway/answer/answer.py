@@ -30,8 +30,8 @@ from .shown_breaks import breaks_to_show, bugs_to_show
 from .unreached import UnreachedCode, unreached_in_check, unreached_in_frontier
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Break, Frontier
     from everyway.counterexamples.trace import Trace
+    from everyway.explorer.automatic.frontier.frontier import Break, Frontier
 
 MIN_STATES_FOR_NOTICES = 1_000
 """In a search that a limit stops earlier, it is no news that something has not happened yet."""

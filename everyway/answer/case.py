@@ -19,9 +19,9 @@ from everyway.language import System
 from .record import CheckRecord
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Break
     from everyway.counterexamples.explaining.explanation import Explanation
     from everyway.counterexamples.trace import Trace
+    from everyway.explorer.automatic.frontier.frontier import Break
 
 MustAbort = Callable[[], bool] | None
 

@@ -23,7 +23,7 @@ from everyway.support.naming import enumerated
 from .record import is_safety
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Frontier
+    from everyway.explorer.automatic.frontier.frontier import Frontier
 
 
 def select(caveats: Iterable[Finding], claims: Iterable[Claim] | None) -> list[Finding]:

@@ -25,7 +25,7 @@ from everyway.language.world import World
 from everyway.support.naming import enumerated
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Break, Frontier, Standing
+    from everyway.explorer.automatic.frontier.frontier import Break, Frontier, Standing
 
 _BLOCKING = (atomic_commit.non_blocking.name, atomic_commit.yes_voters_can_decide.name)
 

@@ -16,7 +16,7 @@ from .shown_breaks import (
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from everyway.automatic.frontier.frontier import Break, Frontier
+    from everyway.explorer.automatic.frontier.frontier import Break, Frontier
 
 
 def first_run_to_draw(frontier: Frontier, *, is_final: bool) -> Break | None:

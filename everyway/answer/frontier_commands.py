@@ -10,9 +10,9 @@ from attrs import evolve
 
 from everyway.answer.arguments import command_of, with_faults
 from everyway.answer.shown_breaks import bugs_to_show
-from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.automatic.frontier.frontier import Break, Ending, Frontier, Standing
-from everyway.automatic.frontier.space.budgets import is_within, only
+from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.explorer.automatic.frontier.frontier import Break, Ending, Frontier, Standing
+from everyway.explorer.automatic.frontier.space.budgets import is_within, only
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.more_copies import TWO_COPIES_UNFINISHED
 from everyway.explorer.engines.timed.zone_search import DECIDED, obstacle_to_progress

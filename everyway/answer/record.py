@@ -19,7 +19,7 @@ from everyway.invariants.machinery.property import PropertyKind
 from everyway.support.printable import printable
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Frontier
+    from everyway.explorer.automatic.frontier.frontier import Frontier
     from everyway.explorer.engines.distance import ViolationDistances
 
 MAX_STAGE_SECONDS = 60.0

@@ -15,7 +15,7 @@ from everyway.language import System, World
 from everyway.language.semantics.lasting_faults import LastingFaults
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Break, Frontier
+    from everyway.explorer.automatic.frontier.frontier import Break, Frontier
 
 
 def break_to_show(frontier: Frontier, drawn: Break | None = None) -> Break | None:
@@ -118,6 +118,8 @@ def only_lacks_majority(found: Break) -> bool:
 
 
 def _is_about_progress(found: Break) -> bool:
-    from everyway.automatic.frontier.space.inference import REPAIRABLE  # a single check does not load this
+    from everyway.explorer.automatic.frontier.space.inference import (
+        REPAIRABLE,  # a single check does not load this
+    )
 
     return found.verdict.property.kind in REPAIRABLE

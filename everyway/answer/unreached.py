@@ -20,8 +20,8 @@ from everyway.language.transition_system import TransitionSystem
 from .record import CheckRecord
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Frontier
     from everyway.counterexamples.trace import SourceLine
+    from everyway.explorer.automatic.frontier.frontier import Frontier
 
 MAX_LINES = 8
 MAX_STATES, MAX_SECONDS = 20_000, 3.0

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from everyway.answer.case import case_of
-from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.automatic.frontier.frontier import Ending, counted_faults
 from everyway.explorer import Check, Outcome, Statistics, Verdict
+from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.explorer.automatic.frontier.frontier import Ending, counted_faults
 from everyway.explorer.check import Properties
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.mistakes.timer_order import order_in_run
@@ -25,7 +25,7 @@ from .frontier import ClimbOptions, climb, single_fault_checks, single_faults
 from .report import Report
 
 if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Break, Frontier, Standing
+    from everyway.explorer.automatic.frontier.frontier import Break, Frontier, Standing
 
 SEARCH_SHARE = 0.9
 """The share of the time limit for all searches. The rest is for the report."""

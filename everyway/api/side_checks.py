@@ -23,7 +23,7 @@ from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language import System
 from everyway.support.errors import ModelError
-lazy from everyway.automatic.frontier.smaller_checks import SmallerChecks
+lazy from everyway.explorer.automatic.frontier.smaller_checks import SmallerChecks
 
 from .growth_trial import GrowthNote, TrialOfGrowth, describe_possible_end
 from .report import Report

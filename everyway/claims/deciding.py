@@ -12,11 +12,11 @@ from attrs import frozen
 from everyway.api.check import check
 from everyway.api.report import Report
 from everyway.claims import CLAIMS, Calculation, Case, Claim, Expected
-from everyway.executors.cluster import connect
-from everyway.executors.local import default_workers, processes
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.check import as_system
 from everyway.explorer.control.interrupts import propagating_interrupts
+from everyway.explorer.executors.cluster import connect
+from everyway.explorer.executors.local import default_workers, processes
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import Protocol, System
 from everyway.language.fairness import describe_fairness

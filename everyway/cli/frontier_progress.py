@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from rich.live import Live
     from rich.text import Text
 
-    from everyway.automatic.frontier.frontier import Frontier
-    from everyway.automatic.frontier.results.progress import Progress
+    from everyway.explorer.automatic.frontier.frontier import Frontier
+    from everyway.explorer.automatic.frontier.results.progress import Progress
 
 TABLE_SECONDS = 0.25
 """The minimum interval between updates of the table, after its first results."""

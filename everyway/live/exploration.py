@@ -10,9 +10,9 @@ from typing import Any
 
 from attrs import evolve
 
-from everyway.executors.local import processes
-from everyway.executors.pool import Job, Workers
 from everyway.explorer.control.interrupts import interruptible, raise_if_interrupted
+from everyway.explorer.executors.local import processes
+from everyway.explorer.executors.pool import Job, Workers
 from everyway.support.naming import counted, truncate
 
 from .audits.divergence import explain_divergence

@@ -13,8 +13,8 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, Unpack
 
-from everyway.executors.local import cores
 from everyway.explorer import Outcome
+from everyway.explorer.executors.local import cores
 from everyway.language import EverywayError, UsageError
 from everyway.testing import CounterexampleFound, NoticeWarning
 

@@ -9,9 +9,9 @@ from attrs import asdict
 from everyway.answer.answer import answer_of
 from everyway.answer.case import case_of
 from everyway.answer.shown_breaks import break_to_show
-from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, WiderBound
-from everyway.automatic.frontier.space.axes import ANY
-from everyway.automatic.mutation.strength import MutantResult, Strength
+from everyway.explorer.automatic.frontier.frontier import Break, Combination, Frontier, Standing, WiderBound
+from everyway.explorer.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.mutation.strength import MutantResult, Strength
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Budget
 

@@ -14,13 +14,13 @@ from everyway.answer.case import case_of
 from everyway.answer.shown_breaks import breaks_despite_repairs, breaks_to_show, is_confirmed
 from everyway.api.views.captions import short_subject
 from everyway.api.views.run_page import page_data
-from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
-from everyway.automatic.frontier.space.axes import ANY
-from everyway.automatic.frontier.space.budgets import only
 from everyway.counterexamples.drawing.canvas import escaped
 from everyway.counterexamples.drawing.document import INLINE_SCRIPTS, html_page
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.page import page_body, page_style
+from everyway.explorer.automatic.frontier.frontier import Break, Combination, Frontier, Standing
+from everyway.explorer.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.frontier.space.budgets import only
 from everyway.explorer.control.deadline import try_until
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted

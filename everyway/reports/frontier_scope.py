@@ -9,7 +9,7 @@ import textwrap
 
 from everyway.answer.answer import answer_of
 from everyway.answer.caveats import wording
-from everyway.automatic.frontier.frontier import Ending, Frontier, plural
+from everyway.explorer.automatic.frontier.frontier import Ending, Frontier, plural
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
 from everyway.support.naming import enumerated
 

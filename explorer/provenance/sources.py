@@ -31,8 +31,6 @@ _OWN_FOLDERS = (
     "language",
     "invariants",
     "explorer",
-    "automatic",
-    "executors",
     "models",
     "code",
 )

@@ -26,8 +26,8 @@ from everyway import (
     recoverable,
     volatile,
 )
-from everyway.automatic.frontier.results.progress import stop_after
 from everyway.explorer import Outcome
+from everyway.explorer.automatic.frontier.results.progress import stop_after
 from everyway.reports.frontier_json import as_json
 from everyway.testing import CounterexampleFound, assert_survives
 

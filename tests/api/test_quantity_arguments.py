@@ -3,7 +3,7 @@
 import pytest
 
 from everyway import Faults, UsageError, at_most, climb, simulate
-from everyway.executors import pool as workers
+from everyway.explorer.executors import pool as workers
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.testing import CounterexampleFound, assert_violated
 

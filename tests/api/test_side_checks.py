@@ -12,12 +12,12 @@ import everyway as ew
 from everyway.api import side_checks
 from everyway.api.check import run
 from everyway.api.frontier import survival
-from everyway.automatic.frontier import dispatcher
-from everyway.automatic.frontier.checks import tasks
-from everyway.automatic.frontier.planning import plan
-from everyway.automatic.frontier.smaller_checks import SmallerChecks
 from everyway.cli.program import app
 from everyway.explorer import Check, Statistics
+from everyway.explorer.automatic.frontier import dispatcher
+from everyway.explorer.automatic.frontier.checks import tasks
+from everyway.explorer.automatic.frontier.planning import plan
+from everyway.explorer.automatic.frontier.smaller_checks import SmallerChecks
 from everyway.explorer.conclusion.fewer_faults import replay_error, replay_violation
 from everyway.explorer.engines.bounded_search import schedule_of_error
 from everyway.explorer.growth.parts import GrowingPart, Growth
@@ -306,7 +306,9 @@ def test_one_run_ends_an_assertion(large, options):
 
 
 def test_assert_survives_decides_single_faults_if_its_own_budget_is_too_large(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.planning.state.PlanState.samples", lambda *_: [])
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.frontier.planning.state.PlanState.samples", lambda *_: []
+    )
     stages = [stage for stage in plan.STAGES_FOR_GOALS if stage.name != "the given faults"]
     monkeypatch.setattr(plan, "STAGES_FOR_GOALS", stages)
     monkeypatch.setattr(plan, "PASS_SCALES", (1,))

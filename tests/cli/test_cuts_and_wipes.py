@@ -6,7 +6,7 @@ import pytest
 from attrs import frozen
 
 from everyway import Limits, Outcome, UsageError, assume, check, climb, simulate
-from everyway.automatic.frontier.space.axes import axes_of
+from everyway.explorer.automatic.frontier.space.axes import axes_of
 from everyway.language import Faults, System
 from everyway.models.split_brain import SplitBrain
 from everyway.models.three_phase_commit import ThreePhaseCommit

@@ -7,9 +7,9 @@ from attrs import frozen
 from testkit.planning import keep_stages
 
 from everyway import Node, Protocol, always, assume, parameter, recoverable
-from everyway.automatic.frontier.planning import plan
 from everyway.cli.terminal import results
 from everyway.counterexamples.explaining.explanation import Explanation
+from everyway.explorer.automatic.frontier.planning import plan
 
 
 class Member(Node): ...
@@ -44,7 +44,9 @@ def test_the_table_is_printed_once_and_before_larger_sizes_are_searched(everyway
         print("the next stage", file=results())
         return iter(())
 
-    monkeypatch.setattr("everyway.automatic.frontier.planning.stages.sizes._raise_while_growing", next_stage)
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.frontier.planning.stages.sizes._raise_while_growing", next_stage
+    )
     before, after = report(everyway, "several").split("the next stage")
     assert (before.count("✓ several"), after.count("several")) == (1, 0)
     assert "Now looking" not in before

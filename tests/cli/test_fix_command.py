@@ -20,7 +20,7 @@ from everyway import (
 from everyway.answer.answer import FrontierAnswer
 from everyway.answer.shown_breaks import break_to_show
 from everyway.api.recheck import recheck_command
-from everyway.automatic.frontier.frontier import Combination
+from everyway.explorer.automatic.frontier.frontier import Combination
 from everyway.reports.frontier_verdict import describe_ending
 
 

@@ -19,7 +19,7 @@ def test_undetected_mutants_are_listed_with_their_runs(everyway):
 
 
 def test_the_assumptions_stand_above_the_score(everyway, monkeypatch):
-    monkeypatch.setattr("everyway.automatic.mutation.strength.mutants_of", lambda model: [])
+    monkeypatch.setattr("everyway.explorer.automatic.mutation.strength.mutants_of", lambda model: [])
     text = everyway("strength", "2pc", "-p", "agreement", "--on", "1").stdout
     assert "in flight" in " ".join(text.partition("\nassumes")[2].split())
     assert text.endswith("nothing was decided: no change that alters the behaviour was tested\n")

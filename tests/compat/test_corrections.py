@@ -9,12 +9,12 @@ from attrs import frozen
 from releases import RELEASES, files_in
 
 from everyway import Node, Outcome, Protocol, always, check, choice, durable, eventually, recoverable, timeout
-from everyway.automatic.frontier.checks.result import CheckResult
-from everyway.automatic.frontier.space.axes import axes_of
-from everyway.automatic.frontier.storage.check_key import CheckKey
-from everyway.automatic.frontier.storage.journal import NAME, Journal
-from everyway.automatic.frontier.storage.stored_results import to_stored
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks.result import CheckResult
+from everyway.explorer.automatic.frontier.space.axes import axes_of
+from everyway.explorer.automatic.frontier.storage.check_key import CheckKey
+from everyway.explorer.automatic.frontier.storage.journal import NAME, Journal
+from everyway.explorer.automatic.frontier.storage.stored_results import to_stored
 from everyway.explorer.provenance import provenance
 from everyway.explorer.provenance.corrections import CORRECTIONS, REVISION, corrections_since
 from everyway.explorer.verdict import Verdict

@@ -8,11 +8,11 @@ import pytest
 from attrs import frozen
 
 from everyway import Node, Outcome, Protocol, Verdict, always, choice, durable
-from everyway.automatic.frontier.checks.result import CheckResult
-from everyway.automatic.frontier.planning.requests import Request
-from everyway.automatic.frontier.space.axes import axes_of, with_copies_axis
-from everyway.automatic.frontier.storage.check_key import CheckKey, SearchKind
-from everyway.automatic.frontier.storage.journal import Journal
+from everyway.explorer.automatic.frontier.checks.result import CheckResult
+from everyway.explorer.automatic.frontier.planning.requests import Request
+from everyway.explorer.automatic.frontier.space.axes import axes_of, with_copies_axis
+from everyway.explorer.automatic.frontier.storage.check_key import CheckKey, SearchKind
+from everyway.explorer.automatic.frontier.storage.journal import Journal
 from everyway.explorer.check import Check
 from everyway.language.semantics.bound import Bound
 

@@ -11,12 +11,12 @@ from attrs import evolve
 from releases import INPUTS, RELEASES, extract, read_json, since
 
 from everyway import Limits, Outcome, check, climb
-from everyway.automatic.frontier.results.progress import stop_after
-from everyway.automatic.frontier.space.axes import axes_of
-from everyway.automatic.frontier.storage.check_key import CheckKey
-from everyway.automatic.frontier.storage.journal import Journal, check_to_resume
 from everyway.cli.target import find_target
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.results.progress import stop_after
+from everyway.explorer.automatic.frontier.space.axes import axes_of
+from everyway.explorer.automatic.frontier.storage.check_key import CheckKey
+from everyway.explorer.automatic.frontier.storage.journal import Journal, check_to_resume
 from everyway.explorer.engines.tables.checkpoints import checkpoint
 from everyway.explorer.engines.tables.states import MemoryStore
 from everyway.explorer.provenance import provenance

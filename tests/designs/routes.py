@@ -36,7 +36,7 @@ PRELOADED = [
     "everyway.api.simulate",
     "everyway.answer.traces",
     "everyway.counterexamples.conditions.promise_coverage",
-    "everyway.automatic.frontier.climb",
+    "everyway.explorer.automatic.frontier.climb",
     "everyway.explorer.mistakes.slips.detection",
     "everyway.explorer.engines.tables.search",
     "everyway.explorer.engines.reduction.search",

@@ -19,12 +19,12 @@ from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
 from everyway import Outcome, assume, check, climb, compare, durable, restart, volatile
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.knowledge.doubted import open_doubts
-from everyway.automatic.frontier.knowledge.evidence import Evidence
-from everyway.automatic.frontier.knowledge.shrunk_violations import add_lowered_stall
-from everyway.automatic.frontier.results.standings import combination
 from everyway.cli.program import app
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.knowledge.doubted import open_doubts
+from everyway.explorer.automatic.frontier.knowledge.evidence import Evidence
+from everyway.explorer.automatic.frontier.knowledge.shrunk_violations import add_lowered_stall
+from everyway.explorer.automatic.frontier.results.standings import combination
 from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import Bound
 from everyway.reports.frontier_table import cell

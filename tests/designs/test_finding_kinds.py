@@ -164,7 +164,7 @@ def check_of_a_goal_only(**options):
 
 def search_with_small_slices(*, monkeypatch):
     """Only single faults are planned, with so little work for each that three terms do not fit."""
-    monkeypatch.setattr("everyway.automatic.frontier.knowledge.bounding.FIRST_RISES", 3)
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.knowledge.bounding.FIRST_RISES", 3)
     monkeypatch.setattr(
         "everyway.explorer.portfolio.adapters.reduced.ReducedEngine.obstacle", lambda *_: "it is off"
     )
@@ -176,7 +176,7 @@ def search_with_small_slices(*, monkeypatch):
 
 def search_with_one_attempt(*, monkeypatch):
     """The chosen bound is as low as that of a large model."""
-    monkeypatch.setattr("everyway.automatic.frontier.knowledge.bounding.FIRST_RISES", 1)
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.knowledge.bounding.FIRST_RISES", 1)
     keep_stages(monkeypatch, "single faults", "cheap cells")
     return automatic(bugs.Ballots(), max_work=5)
 

@@ -13,8 +13,8 @@ from typer.testing import CliRunner
 
 from everyway import Node, Outcome, Protocol, always, assume, check, climb, durable, timeout
 from everyway.api.schedules import spell
-from everyway.automatic.frontier.knowledge import implications
 from everyway.cli.program import app
+from everyway.explorer.automatic.frontier.knowledge import implications
 from everyway.explorer.conclusion import empty_promises, further_search
 from everyway.language.semantics.bound import size_of
 from everyway.testing import CounterexampleFound, assert_holds, assert_kept, assert_survives, load_module

@@ -14,9 +14,9 @@ import pytest
 from testkit.transfer import Transfer
 
 from everyway import UsageError
-from everyway.executors import pool as workers
-from everyway.executors.local import cores, processes
 from everyway.explorer.control.interrupts import is_cancelled
+from everyway.explorer.executors import pool as workers
+from everyway.explorer.executors.local import cores, processes
 from everyway.testing import load_module
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="workers are forked")
@@ -86,7 +86,7 @@ def test_cancellation_reaches_running_tasks_but_not_later_ones():
 
 PARENT = """
 import time
-from everyway.executors.local import processes
+from everyway.explorer.executors.local import processes
 
 with processes(2, (None,)) as pool:
     pool.submit(time.sleep, 10_000)
@@ -144,7 +144,7 @@ def test_a_spawned_worker_can_import_a_model_that_was_named_by_its_path(tmp_path
 
 
 def test_beside_another_thread_only_requested_workers_are_forked(monkeypatch):
-    monkeypatch.setattr("everyway.executors.local.cores", lambda: 4)
+    monkeypatch.setattr("everyway.explorer.executors.local.cores", lambda: 4)
     with ThreadPoolExecutor(1) as other:
         other.submit(int).result()
         assert [workers.plan_workers(number, None)[0] for number in (None, 2)] == [1, 2]

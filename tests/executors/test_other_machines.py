@@ -22,7 +22,7 @@ import everyway
 from everyway import UsageError, climb, strength
 from everyway.claims import claims_of
 from everyway.claims.deciding import judge
-from everyway.executors.cluster import run_with_sources, sources_of
+from everyway.explorer.executors.cluster import run_with_sources, sources_of
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
 

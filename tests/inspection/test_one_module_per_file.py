@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from everyway import EverywayError, UsageError, check
-from everyway.executors.cluster import sources_of
 from everyway.explorer import Check
+from everyway.explorer.executors.cluster import sources_of
 from everyway.explorer.provenance.corrections import corrections_since
 from everyway.inspection.loading import file_module
 

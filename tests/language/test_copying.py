@@ -9,8 +9,8 @@ from attrs import Factory, field, frozen, validators
 
 from everyway import ModelError, Node, Protocol, UsageError, always, check, choice, parameter, volatile
 from everyway.api.views.regression import source
-from everyway.automatic.frontier.space.axes import axes_of
-from everyway.automatic.mutation.mutants import mutants_of
+from everyway.explorer.automatic.frontier.space.axes import axes_of
+from everyway.explorer.automatic.mutation.mutants import mutants_of
 from everyway.language import System
 from everyway.language.arguments import adjustable_parameters, with_parameters
 from everyway.language.node import after_crash

@@ -27,10 +27,10 @@ from everyway import (
     timeout,
 )
 from everyway.answer.case import case_of
-from everyway.automatic.frontier.planning.stages import samples
-from everyway.automatic.frontier.planning.task_builder import TaskBuilder
-from everyway.automatic.frontier.space.budgets import only
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.planning.stages import samples
+from everyway.explorer.automatic.frontier.planning.task_builder import TaskBuilder
+from everyway.explorer.automatic.frontier.space.budgets import only
 from everyway.explorer.safeguards.audit import Audit
 from everyway.explorer.verdict import UndecidedBy
 from everyway.language.action import is_fault
@@ -192,7 +192,7 @@ def stop_checks_at_random(monkeypatch, seed):
 
 @pytest.fixture
 def without_audits(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.climb.audit_final_claims", lambda *_: None)
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.climb.audit_final_claims", lambda *_: None)
     monkeypatch.setattr(
         "everyway.explorer.decide.audited_search.audit",
         lambda system, search, verdicts, *_, **__: Audit(tuple(verdicts)),

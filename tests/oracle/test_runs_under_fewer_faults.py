@@ -8,8 +8,8 @@ from testkit.random_cases import tried
 
 from everyway import Limits, Outcome, always, always_eventually, every_step, recoverable
 from everyway.answer.traces import trace_for
-from everyway.automatic.frontier.smaller_checks import SmallerChecks
 from everyway.explorer import Check, explore
+from everyway.explorer.automatic.frontier.smaller_checks import SmallerChecks
 from everyway.invariants import no_deadlock
 
 

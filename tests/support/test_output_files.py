@@ -21,12 +21,12 @@ SOURCE = "def test_it():\n    pass\n"
 
 WRITE_THEIR_OWN_FILES = {
     "everyway.support.output_files",
-    "everyway.automatic.frontier.storage.journal",  # appends to the journal in a locked checkpoint folder
+    "everyway.explorer.automatic.frontier.storage.journal",  # appends to the journal in a locked checkpoint folder
     "everyway.explorer.engines.tables.checkpoints.checkpoint",  # arrays, in a locked checkpoint folder
     "everyway.live.file_locks",  # opens a file only to test its lock
     # These write only to temporary files and folders that everyway has created.
     "everyway.cli.commands.mcp",
-    "everyway.executors.cluster",
+    "everyway.explorer.executors.cluster",
     "everyway.live.actors",
     "everyway.live.connection_log",
     "everyway.live.interpreters",

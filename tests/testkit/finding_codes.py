@@ -6,7 +6,7 @@ from importlib import import_module
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-CORE = ("language", "invariants", "explorer", "counterexamples", "everyway/api", "everyway/automatic")
+CORE = ("language", "invariants", "explorer", "counterexamples", "everyway/api", "explorer/automatic")
 EVERYWHERE = ("everyway", "language", "invariants", "explorer", "counterexamples", "models", "proofs")
 
 

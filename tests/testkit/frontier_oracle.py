@@ -18,9 +18,9 @@ from everyway import (
     recoverable,
     restart,
 )
-from everyway.automatic.frontier.space.axes import ANY
-from everyway.automatic.frontier.space.budgets import only
 from everyway.explorer import Check, explore
+from everyway.explorer.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.frontier.space.budgets import only
 from everyway.explorer.mistakes.vacuity import faults_that_never_struck
 from everyway.reports.frontier_table import cell, columns
 from everyway.reports.frontier_wording import LineKind

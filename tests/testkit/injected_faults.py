@@ -7,7 +7,7 @@ from unittest.mock import patch
 
 from attrs import frozen
 
-from everyway.automatic.frontier.checks import tasks
+from everyway.explorer.automatic.frontier.checks import tasks
 
 
 @frozen

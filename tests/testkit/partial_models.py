@@ -1,6 +1,6 @@
 """Lets a model that is partial on purpose test one search. ``tests/designs`` tests the rules that this turns off."""
 
-from everyway.automatic.frontier.knowledge.implications import needs_more_copies
+from everyway.explorer.automatic.frontier.knowledge.implications import needs_more_copies
 from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict
 from everyway.language.finding_kinds import KINDS
 
@@ -15,11 +15,15 @@ def turn_off_rules_for_whole_designs(monkeypatch):
     monkeypatch.setattr(f"{CONCLUSION}.rules.with_dead_parts", lambda check, promises, findings: findings)
     monkeypatch.setattr(f"{CONCLUSION}.rules.empty_promises", lambda *_: ())
     monkeypatch.setattr(f"{CONCLUSION}.slow_choices.required_choices", lambda _: frozenset())
-    monkeypatch.setattr("everyway.automatic.frontier.further_safety._Searches.with_cut", lambda *_: ())
-    monkeypatch.setattr("everyway.automatic.frontier.results.merging._goals_of_duplicates", lambda _: ())
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.frontier.further_safety._Searches.with_cut", lambda *_: ()
+    )
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.frontier.results.merging._goals_of_duplicates", lambda _: ()
+    )
     for module in ("planning.stages.safety", "results.withheld_passes", "results.further_results"):
         monkeypatch.setattr(
-            f"everyway.automatic.frontier.{module}.needs_more_copies", _needs_copies_under_durations
+            f"everyway.explorer.automatic.frontier.{module}.needs_more_copies", _needs_copies_under_durations
         )
     try_only_named_faults(monkeypatch)
     only_sample_two_copies(monkeypatch)

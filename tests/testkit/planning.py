@@ -2,8 +2,8 @@
 
 import sys
 
-from everyway.automatic.frontier import agenda, dispatcher
-from everyway.automatic.frontier.planning import plan
+from everyway.explorer.automatic.frontier import agenda, dispatcher
+from everyway.explorer.automatic.frontier.planning import plan
 
 
 def set_limits(monkeypatch, **values):

@@ -3,7 +3,7 @@
 from attrs import frozen
 
 from everyway import parameter
-from everyway.automatic.frontier.space.axes import COPIES, Axis
+from everyway.explorer.automatic.frontier.space.axes import COPIES, Axis
 from testkit.automata import Automata, Automaton
 
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 
 from attrs import evolve
 
-from everyway.executors.local import cores
+from everyway.explorer.executors.local import cores
 from everyway.language import UsageError
 
 from ..counterexample import describe_failure

@@ -8,7 +8,7 @@ from testkit.outage_designs import Beat, Failover, Primary, SentOnce, Standby
 
 from everyway import Outcome, assume, choice, climb, durable, on, timeout
 from everyway.answer.frontier_commands import deciding_commands
-from everyway.automatic.frontier import assumed_outages
+from everyway.explorer.automatic.frontier import assumed_outages
 
 
 def searched(model):

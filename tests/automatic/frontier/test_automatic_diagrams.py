@@ -11,11 +11,11 @@ from testkit.planning import set_limits
 from testkit.transfer import Transfer
 
 from everyway import Faults, Outcome, climb
-from everyway.automatic.frontier.checks import shared_tables
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.checks.engine_checks import check_by_method
-from everyway.automatic.frontier.knowledge import implications
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks import shared_tables
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.checks.engine_checks import check_by_method
+from everyway.explorer.automatic.frontier.knowledge import implications
 from everyway.explorer.decide import AuditExtent
 from everyway.explorer.engine import Allowance
 from everyway.explorer.portfolio.methods import Method

@@ -30,7 +30,7 @@ from everyway import (
     simulate,
     timeout,
 )
-from everyway.automatic.frontier.planning.stages import bounds, samples
+from everyway.explorer.automatic.frontier.planning.stages import bounds, samples
 from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.engines.reference.sample import Sample
 from everyway.explorer.growth.parts import GrowingPart

@@ -4,9 +4,9 @@ import pytest
 from testkit.automata import Automata, automata, in_phase
 
 from everyway import Process, always, eventually, possible, recoverable
-from everyway.automatic.frontier.space.axes import ANY
-from everyway.automatic.frontier.space.budgets import CheckedBudget, Survival, only
-from everyway.automatic.frontier.space.inference import free_faults, parts_read, restarts_repair
+from everyway.explorer.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.frontier.space.budgets import CheckedBudget, Survival, only
+from everyway.explorer.automatic.frontier.space.inference import free_faults, parts_read, restarts_repair
 from everyway.invariants.machinery.promise_code import names_used
 from everyway.language.recording import recorded
 

@@ -5,8 +5,8 @@ import math
 from attrs import frozen
 
 from everyway import Faults, Node, Protocol, always, choice, climb, durable, timeout
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.checks.work import work_of
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.checks.work import work_of
 from everyway.explorer.check import Check
 from everyway.explorer.control import prices
 
@@ -52,7 +52,7 @@ def test_repeated_passes_count_against_the_limit_on_work():
 
 
 def test_a_bug_of_one_fault_is_announced_before_the_other_samples_end(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.ending.WORK_AFTER_BUG", 0)
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.ending.WORK_AFTER_BUG", 0)
     announced = []
 
     def note(search):

@@ -8,9 +8,9 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Limits, Node, Outcome, Protocol, always, choice, durable
-from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH, CachedChecker
-from everyway.automatic.frontier.checks.tasks import CheckTemplate, Task, clear_cache, run
 from everyway.explorer import Check, explore
+from everyway.explorer.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH, CachedChecker
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate, Task, clear_cache, run
 from everyway.language import System
 from everyway.models.bully import Bully
 from everyway.models.three_phase_commit import ThreePhaseCommit

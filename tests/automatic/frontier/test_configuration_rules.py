@@ -5,8 +5,8 @@ from attrs import evolve
 from testkit.search_space import AXES, COPIES_AXIS, Cluster, at, fault_axis
 
 from everyway import Faults, assume
-from everyway.automatic.frontier.space.axes import ANY
-from everyway.automatic.frontier.space.configurations import ConfigurationSpace, is_below, joined
+from everyway.explorer.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.frontier.space.configurations import ConfigurationSpace, is_below, joined
 
 SPACE = ConfigurationSpace(Cluster(), (*AXES, COPIES_AXIS), Faults())
 

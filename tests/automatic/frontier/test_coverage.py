@@ -29,12 +29,12 @@ from everyway import (
     strength,
     timeout,
 )
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.results.progress import stop_after
-from everyway.automatic.frontier.storage.stored_results import from_stored, to_stored
-from everyway.automatic.mutation import strength as mutation
 from everyway.code import client, process, service
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.results.progress import stop_after
+from everyway.explorer.automatic.frontier.storage.stored_results import from_stored, to_stored
+from everyway.explorer.automatic.mutation import strength as mutation
 from everyway.reports.frontier_json import exit_code
 from everyway.reports.frontier_page import frontier_page
 from everyway.reports.frontier_wording import describe_standing, extent_sections

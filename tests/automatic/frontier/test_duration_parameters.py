@@ -21,7 +21,7 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.automatic.frontier.space.axes import axes_of
+from everyway.explorer.automatic.frontier.space.axes import axes_of
 
 
 class Ping(Message): ...

@@ -22,9 +22,9 @@ from everyway import (
     timeout,
 )
 from everyway.answer.frontier_commands import deciding_commands
-from everyway.automatic.frontier.knowledge.bounding import Bounding
-from everyway.automatic.frontier.results import undecided
-from everyway.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.frontier.knowledge.bounding import Bounding
+from everyway.explorer.automatic.frontier.results import undecided
+from everyway.explorer.automatic.frontier.space.axes import ANY
 from everyway.explorer.growth.parts import GrowingPart, Growth, MessageCount, steadily_growing
 from everyway.reports.frontier_verdict import describe_outcome
 
@@ -33,7 +33,9 @@ FINE = always(lambda world: world["A"].count >= 0, name="fine")
 
 @pytest.fixture(autouse=True)
 def short_searches_without_the_random_probe(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.results.undecided.probe_growth", lambda *_, **__: None)
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.frontier.results.undecided.probe_growth", lambda *_, **__: None
+    )
     set_limits(monkeypatch, MAX_DEPTH=1, MIN_SLICE_WORK=0.1, CELL_WORK=0.1)
 
 

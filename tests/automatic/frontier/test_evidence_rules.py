@@ -4,21 +4,25 @@ import pytest
 from testkit.search_space import AXES, Cluster, at, fault_axis
 
 from everyway import Faults, ModelError, Outcome, always, assume, possible, recoverable
-from everyway.automatic.frontier.checks.coverage import Coverage
-from everyway.automatic.frontier.checks.handler_errors import NO_HANDLER_FAILS
-from everyway.automatic.frontier.checks.result import CheckResult
-from everyway.automatic.frontier.checks.tasks import CheckTemplate, TaskFailure
-from everyway.automatic.frontier.knowledge.bugs import (
+from everyway.explorer.automatic.frontier.checks.coverage import Coverage
+from everyway.explorer.automatic.frontier.checks.handler_errors import NO_HANDLER_FAILS
+from everyway.explorer.automatic.frontier.checks.result import CheckResult
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate, TaskFailure
+from everyway.explorer.automatic.frontier.knowledge.bugs import (
     has_confirmed_bug,
     has_confirmed_run,
     has_found_bug,
     may_need_fault,
     needed_by_run,
 )
-from everyway.automatic.frontier.knowledge.doubted import open_doubts, rests_on_boundary, undoubted_passes
-from everyway.automatic.frontier.knowledge.evidence import Evidence
-from everyway.automatic.frontier.knowledge.extent import Extent
-from everyway.automatic.frontier.knowledge.implications import (
+from everyway.explorer.automatic.frontier.knowledge.doubted import (
+    open_doubts,
+    rests_on_boundary,
+    undoubted_passes,
+)
+from everyway.explorer.automatic.frontier.knowledge.evidence import Evidence
+from everyway.explorer.automatic.frontier.knowledge.extent import Extent
+from everyway.explorer.automatic.frontier.knowledge.implications import (
     MANY_STATES,
     adds_only_impossible_fault,
     has_many_states,
@@ -31,16 +35,16 @@ from everyway.automatic.frontier.knowledge.implications import (
     stated_level,
     used_by_witness,
 )
-from everyway.automatic.frontier.knowledge.recording import (
+from everyway.explorer.automatic.frontier.knowledge.recording import (
     add_failure,
     add_result,
     add_violation,
     lacks_implicit,
 )
-from everyway.automatic.frontier.results.standings import _doubts
-from everyway.automatic.frontier.results.undecided import weakest_at_boundary
-from everyway.automatic.frontier.space.axes import ANY
-from everyway.automatic.frontier.storage.stored_results import from_stored, to_stored
+from everyway.explorer.automatic.frontier.results.standings import _doubts
+from everyway.explorer.automatic.frontier.results.undecided import weakest_at_boundary
+from everyway.explorer.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.frontier.storage.stored_results import from_stored, to_stored
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.parts import GrowingPart
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED

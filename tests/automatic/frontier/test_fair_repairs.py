@@ -34,10 +34,10 @@ from everyway.answer import repairs
 from everyway.answer.dead_nodes import advise_on_repairs
 from everyway.answer.frontier_commands import further_commands
 from everyway.answer.repair_advice import describe_results_with_repairs
-from everyway.automatic.frontier.checks import tasks
-from everyway.automatic.frontier.frontier import Ending
 from everyway.cli.frontier_summary import summarize_standings
 from everyway.cli.program import app
+from everyway.explorer.automatic.frontier.checks import tasks
+from everyway.explorer.automatic.frontier.frontier import Ending
 from everyway.invariants import atomic_commit
 from everyway.invariants.atomic_commit import Decision, Vote
 from everyway.reports.frontier_json import as_json
@@ -152,7 +152,7 @@ def test_the_second_search_uses_the_tables_of_the_first():
             return search(Right).repair_work > 0, built.call_count
 
     has_searched, tables = count_tables()
-    with mock.patch("everyway.automatic.frontier.fair_repairs.search_with_repairs"):
+    with mock.patch("everyway.explorer.automatic.frontier.fair_repairs.search_with_repairs"):
         assert (has_searched, count_tables()) == (True, (False, tables))
 
 

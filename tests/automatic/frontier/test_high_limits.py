@@ -17,11 +17,11 @@ from everyway import (
     recoverable,
     restart,
 )
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.knowledge.doubted import stalls_without_faults
-from everyway.automatic.frontier.planning.requests import Request
-from everyway.automatic.frontier.planning.stages.high_limits import search_without_bound
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.knowledge.doubted import stalls_without_faults
+from everyway.explorer.automatic.frontier.planning.requests import Request
+from everyway.explorer.automatic.frontier.planning.stages.high_limits import search_without_bound
 from everyway.explorer.growth.parts import GrowingPart
 from everyway.language.semantics.bound import Bound
 

@@ -19,7 +19,7 @@ from everyway import (
     durable,
     on,
 )
-from everyway.automatic.frontier.results.progress import stop_after
+from everyway.explorer.automatic.frontier.results.progress import stop_after
 
 pytestmark = pytest.mark.slow
 
@@ -75,17 +75,17 @@ class Once(Ordered):
         return [always(lambda world: len(world["reader"].numbers) < 3, name="once")]
 
 
-@fault("automatic.frontier.knowledge.evidence", "restarts_repair")
+@fault("explorer.automatic.frontier.knowledge.evidence", "restarts_repair")
 def restarts_repair_nothing(original, prop, names):
     return False
 
 
-@fault("automatic.frontier.checks.coverage", "TotalCoverage.cannot_strike")
+@fault("explorer.automatic.frontier.checks.coverage", "TotalCoverage.cannot_strike")
 def no_message_fault_strikes(original, total, kind, coverage, parameters):
     return kind in ("losses", "duplicates")
 
 
-@fault("automatic.frontier.space.budgets", "CheckedBudget.covers")
+@fault("explorer.automatic.frontier.space.budgets", "CheckedBudget.covers")
 def a_budget_covers_one_more(original, budget, wanted, **options):
     return original(budget, {kind: max(count - 1, 0) for kind, count in wanted.items()}, **options)
 

@@ -19,13 +19,13 @@ from everyway import (
     on,
     parameter,
 )
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.planning.stages import samples
-from everyway.automatic.frontier.results.undecided import why_undecided
-from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, MAX_LOWER_LEVELS
-from everyway.automatic.frontier.space.budgets import CheckedBudget, Survival
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.planning.stages import samples
+from everyway.explorer.automatic.frontier.results.undecided import why_undecided
+from everyway.explorer.automatic.frontier.space.axes import ANY, MAX_INCREASE, MAX_LOWER_LEVELS
+from everyway.explorer.automatic.frontier.space.budgets import CheckedBudget, Survival
 from everyway.explorer.shrinking.bounds import Counterexample, describe_lower_bounds
 from everyway.testing import assert_survives
 

@@ -7,13 +7,13 @@ from testkit.automata import Automaton, names_in, run_of
 from testkit.search_space import AXES, Cluster, at
 
 from everyway import Faults, Outcome, Timing, always
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.knowledge.evidence import Evidence
-from everyway.automatic.frontier.knowledge.shrunk_violations import (
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.knowledge.evidence import Evidence
+from everyway.explorer.automatic.frontier.knowledge.shrunk_violations import (
     add_with_default_parameters,
     add_with_numbers,
 )
-from everyway.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.frontier.space.axes import ANY
 from everyway.explorer.verdict import Verdict
 
 

@@ -7,10 +7,10 @@ import pytest
 from attrs import frozen
 
 from everyway import Node, Protocol, always, choice, durable
-from everyway.automatic.frontier.checks import tasks
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.knowledge.evidence import Evidence
-from everyway.automatic.frontier.planning.requests import History, Request
+from everyway.explorer.automatic.frontier.checks import tasks
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.knowledge.evidence import Evidence
+from everyway.explorer.automatic.frontier.planning.requests import History, Request
 from everyway.explorer.safeguards.regions.region import OutOfWorkError, ReferenceRegion
 from everyway.language import System
 from everyway.models.three_phase_commit import ThreePhaseCommit

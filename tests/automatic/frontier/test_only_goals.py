@@ -4,11 +4,11 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Message, Node, Outcome, Protocol, assume, choice, climb, durable, on, possible
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.knowledge.recording import add_result
-from everyway.automatic.frontier.results.merging import frontier_of
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.knowledge.recording import add_result
+from everyway.explorer.automatic.frontier.results.merging import frontier_of
 from everyway.language import ModelError
 from everyway.testing import assert_survives
 

@@ -26,14 +26,14 @@ from everyway import (
     volatile,
 )
 from everyway.answer.frontier_commands import deciding_commands, gating_commands
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.checks.work import Effort, WorkBudget
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.knowledge.doubted import with_too_many_waits
-from everyway.automatic.frontier.planning.requests import Request
-from everyway.automatic.frontier.planning.stages import table
-from everyway.automatic.frontier.results.undecided import why_undecided
 from everyway.cli.program import app
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.checks.work import Effort, WorkBudget
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.knowledge.doubted import with_too_many_waits
+from everyway.explorer.automatic.frontier.planning.requests import Request
+from everyway.explorer.automatic.frontier.planning.stages import table
+from everyway.explorer.automatic.frontier.results.undecided import why_undecided
 from everyway.explorer.verdict import UndecidedBy, Verdict, Waits
 from everyway.language.semantics.bound import Bound
 from everyway.reports.frontier_verdict import describe_outcome

@@ -27,8 +27,8 @@ from everyway import (
 )
 from everyway.answer.case import case_of
 from everyway.answer.frontier_commands import deciding_commands
-from everyway.automatic.frontier.planning import requests
-from everyway.automatic.frontier.results.standings import combination
+from everyway.explorer.automatic.frontier.planning import requests
+from everyway.explorer.automatic.frontier.results.standings import combination
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_verdict import describe_outcome
@@ -263,6 +263,8 @@ def test_a_counter_is_named_if_the_first_check_is_interrupted(monkeypatch):
     def interrupt(_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("everyway.automatic.frontier.results.undecided.HURRIED_PROBE_SECONDS", math.inf)
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.frontier.results.undecided.HURRIED_PROBE_SECONDS", math.inf
+    )
     found = search(Ticking(), always(lambda world: True, name="anything"), on_progress=interrupt)
     assert (found.checks, found.growth.component) == (0, "node T, field ticks")

@@ -4,7 +4,7 @@ import ast
 from collections import defaultdict
 from pathlib import Path
 
-import everyway.automatic.frontier
+import everyway.explorer.automatic.frontier
 
 
 def assigned_fields(path):
@@ -15,7 +15,7 @@ def assigned_fields(path):
 
 
 def test_each_field_is_written_by_the_module_that_its_comment_names():
-    package = Path(everyway.automatic.frontier.__file__).parent
+    package = Path(everyway.explorer.automatic.frontier.__file__).parent
     writers = defaultdict(set)
     for path in package.rglob("*.py"):
         for field in assigned_fields(path):

@@ -7,9 +7,9 @@ from attrs import frozen
 from testkit.long_timer_designs import Evicting, Pruning
 
 from everyway import Message, Node, Outcome, Protocol, always, climb, durable, on, timeout
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.checks.engine_checks import check_by_method
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.checks.engine_checks import check_by_method
 from everyway.explorer.decide import AuditExtent
 from everyway.explorer.engine import Allowance
 from everyway.explorer.portfolio.methods import Method

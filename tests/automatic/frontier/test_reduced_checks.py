@@ -23,9 +23,9 @@ from everyway import (
     timeout,
 )
 from everyway.answer.case import case_of
-from everyway.automatic.frontier.frontier import Size
-from everyway.automatic.frontier.planning import plan, requests
-from everyway.automatic.frontier.space.axes import ANY
+from everyway.explorer.automatic.frontier.frontier import Size
+from everyway.explorer.automatic.frontier.planning import plan, requests
+from everyway.explorer.automatic.frontier.space.axes import ANY
 from everyway.reports.frontier_wording import survived
 
 

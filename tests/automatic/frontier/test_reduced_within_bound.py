@@ -6,12 +6,12 @@ import pytest
 from attrs import frozen
 
 from everyway import Message, Node, Protocol, always, choice, durable, on
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.knowledge.implications import is_held, stated_bound
-from everyway.automatic.frontier.planning.plan import Stage
-from everyway.automatic.frontier.planning.requests import Request
-from everyway.automatic.frontier.planning.stages import bounds, safety, table
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.knowledge.implications import is_held, stated_bound
+from everyway.explorer.automatic.frontier.planning.plan import Stage
+from everyway.explorer.automatic.frontier.planning.requests import Request
+from everyway.explorer.automatic.frontier.planning.stages import bounds, safety, table
 from everyway.explorer.growth.parts import GrowingPart
 
 

@@ -24,12 +24,12 @@ from everyway import (
     timeout,
 )
 from everyway.api.recheck import finding_again
-from everyway.automatic.frontier import agenda
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.planning import plan
-from everyway.automatic.frontier.planning.stages import deep_bugs, rounds
-from everyway.automatic.rounds.search import RoundSearch
+from everyway.explorer.automatic.frontier import agenda
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.planning import plan
+from everyway.explorer.automatic.frontier.planning.stages import deep_bugs, rounds
+from everyway.explorer.automatic.rounds.search import RoundSearch
 from everyway.language import System
 from everyway.reports.frontier_table import cell
 from everyway.support.catalogue import PLACES

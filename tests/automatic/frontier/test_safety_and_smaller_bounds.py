@@ -20,18 +20,18 @@ from everyway import (
     recoverable,
     restart,
 )
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.checks.result import CheckResult
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.checks.work import Effort, work_of
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.knowledge.implications import open_promises
-from everyway.automatic.frontier.knowledge.recording import add_result
-from everyway.automatic.frontier.planning.requests import MAX_DEPTH, History, Request
-from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
-from everyway.automatic.frontier.planning.stages import bounds, samples, table
-from everyway.automatic.frontier.planning.state import VERDICT_WORK
-from everyway.automatic.frontier.results.merging import frontier_of, preview_of
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.checks.result import CheckResult
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.checks.work import Effort, work_of
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.knowledge.implications import open_promises
+from everyway.explorer.automatic.frontier.knowledge.recording import add_result
+from everyway.explorer.automatic.frontier.planning.requests import MAX_DEPTH, History, Request
+from everyway.explorer.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
+from everyway.explorer.automatic.frontier.planning.stages import bounds, samples, table
+from everyway.explorer.automatic.frontier.planning.state import VERDICT_WORK
+from everyway.explorer.automatic.frontier.results.merging import frontier_of, preview_of
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.probe import probe_growth
@@ -94,7 +94,7 @@ def without_the_first_unbounded_search(monkeypatch):
 
 @pytest.fixture
 def from_level_three(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.knowledge.bounding.FIRST_RISES", 3)
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.knowledge.bounding.FIRST_RISES", 3)
 
 
 @pytest.mark.slow

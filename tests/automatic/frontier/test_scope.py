@@ -26,11 +26,11 @@ from everyway import (
     timeout,
 )
 from everyway.answer.case import case_of
-from everyway.automatic.frontier.checks import tasks
-from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.explorer import Limits
+from everyway.explorer.automatic.frontier.checks import tasks
+from everyway.explorer.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
 from everyway.language import Faults
 from everyway.reports.frontier_json import as_json, exit_code
 from everyway.reports.frontier_page import frontier_page

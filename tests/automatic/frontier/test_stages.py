@@ -8,7 +8,7 @@ from testkit.planning import keep_stages, set_limits
 from testkit.transfer import Careful
 
 from everyway import Message, Node, Outcome, Protocol, always, climb, durable, on, timeout, volatile
-from everyway.automatic.frontier.results.progress import stop_after
+from everyway.explorer.automatic.frontier.results.progress import stop_after
 from everyway.models.raft import Raft
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.reports.frontier_wording import describe_standing, undecided_faults

@@ -8,8 +8,8 @@ from testkit.random_cases import CAMPAIGN
 from testkit.source_files import ROOT
 
 from everyway import climb
-from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.automatic.frontier.planning.plan import STAGES
+from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.explorer.automatic.frontier.planning.plan import STAGES
 
 pytestmark = pytest.mark.all_rules
 

@@ -34,7 +34,7 @@ from everyway import (
     volatile,
 )
 from everyway.api.frontier import survival
-from everyway.automatic.frontier.results.progress import stop_after
+from everyway.explorer.automatic.frontier.results.progress import stop_after
 
 PHASES = 3
 OCCASIONS = ("choice", "message", "timeout", "restart")

@@ -4,9 +4,9 @@ import pytest
 from testkit.automata import Automata, automata, in_phase
 
 from everyway import Outcome, assume, eventually
-from everyway.automatic.frontier.frontier import Combination, Frontier, Standing
-from everyway.automatic.frontier.space.axes import ANY
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.frontier import Combination, Frontier, Standing
+from everyway.explorer.automatic.frontier.space.axes import ANY
 from everyway.explorer.verdict import Waits
 
 MOVES = eventually(in_phase("A", 1), name="moves")

@@ -5,10 +5,10 @@ import math
 from attrs import frozen
 
 from everyway import Node, Observer, Protocol, always, choice, climb, durable, possible, restart
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.checks.work import Effort, WorkBudget
-from everyway.automatic.frontier.knowledge import withheld_copies
 from everyway.explorer import Check, Outcome
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.checks.work import Effort, WorkBudget
+from everyway.explorer.automatic.frontier.knowledge import withheld_copies
 from everyway.explorer.control import prices
 from everyway.language import Faults, Message, on, timeout
 

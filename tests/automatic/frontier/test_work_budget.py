@@ -12,10 +12,10 @@ from attrs import frozen
 from testkit.transfer import Careful, Transfer
 
 from everyway import Faults, Node, Outcome, Protocol, UsageError, always, choice, climb, durable, parameter
-from everyway.automatic.frontier.checks import tasks, work
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.frontier import Ending
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks import tasks, work
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.frontier import Ending
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_verdict import describe_outcome
@@ -90,7 +90,7 @@ def test_an_invalid_budget_is_refused(budget):
 
 
 def test_the_search_ends_soon_after_a_minimal_bug(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.ending.WORK_AFTER_BUG", 0)
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.ending.WORK_AFTER_BUG", 0)
     found, complete = search(Transfer(), 1000, stop_at_bug=True), search(Transfer(), 1000)
     assert (found.ended_by, complete.ended_by) == (Ending.BUG, Ending.DONE)
     assert found.checks < complete.checks
@@ -98,7 +98,7 @@ def test_the_search_ends_soon_after_a_minimal_bug(monkeypatch):
 
 
 def test_a_known_limit_does_not_end_the_search(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.ending.WORK_AFTER_BUG", 0)
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.ending.WORK_AFTER_BUG", 0)
     found = search(Careful(), 1000, stop_at_bug=True)
     assert found.ended_by is Ending.DONE
     assert [str(one.combination) for one in found.known_limits] == ["1 duplicate"]
@@ -131,7 +131,7 @@ class NeedsRoom(Protocol):
 
 
 def test_a_violation_below_the_default_parameters_does_not_end_the_search(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.ending.WORK_AFTER_BUG", 0)
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.ending.WORK_AFTER_BUG", 0)
     found = search(NeedsRoom(), 1000, stop_at_bug=True)
     assert (found.outcome, found.ended_by) == (Outcome.HOLDS, Ending.DONE)
 

@@ -6,11 +6,11 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Message, Network, Node, Protocol, System, always, choice, durable, on
-from everyway.automatic import link_work
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.automatic.frontier.checks.shared_tables import SharedTableSearch
-from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
+from everyway.explorer.automatic import link_work
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer.automatic.frontier.checks.shared_tables import SharedTableSearch
+from everyway.explorer.automatic.novelty.search import NoveltySearch
 from everyway.explorer.control import prices
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.engines.reduction.search import ReducedSearch

@@ -8,8 +8,8 @@ import pytest
 from testkit.transfer import Careful, Transfer
 
 from everyway import Node, Protocol, System, strength
-from everyway.automatic.mutation.mutants import mutants_of
 from everyway.code import client, process, service
+from everyway.explorer.automatic.mutation.mutants import mutants_of
 from everyway.models.job_table import JobTable
 
 CHANGES = {
@@ -106,7 +106,7 @@ def test_a_mutation_is_undone_if_a_time_limit_aborts_its_preparation(monkeypatch
     generous = next(
         mutant for mutant in mutants_of(Transfer()) if mutant.words.startswith("takes 'self.euros' for")
     )
-    monkeypatch.setattr("everyway.automatic.mutation.mutants._clear_caches", abort)
+    monkeypatch.setattr("everyway.explorer.automatic.mutation.mutants._clear_caches", abort)
     with pytest.raises(KeyboardInterrupt), generous.applied():
         pass
     system = System(Transfer())

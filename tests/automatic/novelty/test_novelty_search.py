@@ -4,12 +4,12 @@ import pytest
 from attrs import evolve, frozen
 
 from everyway import Faults, Message, ModelError, Node, Protocol, System, always, choice, durable, on
-from everyway.automatic.frontier.space.axes import axes_of
-from everyway.automatic.frontier.space.configurations import ConfigurationSpace
-from everyway.automatic.frontier.space.novelty_bounds import Bounds, choose_bounds
-from everyway.automatic.frontier.space.novelty_schedule import FIRST_WORK, STRATEGIES, Schedule
-from everyway.automatic.novelty.search import NoveltySearch
-from everyway.automatic.novelty.strategy import Strategy
+from everyway.explorer.automatic.frontier.space.axes import axes_of
+from everyway.explorer.automatic.frontier.space.configurations import ConfigurationSpace
+from everyway.explorer.automatic.frontier.space.novelty_bounds import Bounds, choose_bounds
+from everyway.explorer.automatic.frontier.space.novelty_schedule import FIRST_WORK, STRATEGIES, Schedule
+from everyway.explorer.automatic.novelty.search import NoveltySearch
+from everyway.explorer.automatic.novelty.strategy import Strategy
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.alternating_bit import AlternatingBit
 from everyway.models.job_table import JobTable, ReadThenWrite

@@ -10,11 +10,11 @@ from testkit.generated_systems import cases
 from testkit.random_cases import tried
 
 from everyway import Faults, Node, Protocol, always, choice, durable, recoverable
-from everyway.automatic.rounds.run import LazyRun
-from everyway.automatic.rounds.scheduler import RoundScheduler
-from everyway.automatic.rounds.search import RoundSearch
-from everyway.automatic.rounds.shapes import Relation, ShapeArchive, compare
-from everyway.automatic.rounds.traps import TrapFinder
+from everyway.explorer.automatic.rounds.run import LazyRun
+from everyway.explorer.automatic.rounds.scheduler import RoundScheduler
+from everyway.explorer.automatic.rounds.search import RoundSearch
+from everyway.explorer.automatic.rounds.shapes import Relation, ShapeArchive, compare
+from everyway.explorer.automatic.rounds.traps import TrapFinder
 from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.verdict import Visit

@@ -7,7 +7,7 @@ from testkit.overflowing_designs import Burst, overflows
 
 from everyway import Outcome, Timing, check, climb
 from everyway.api.recheck import recheck_command
-from everyway.automatic.frontier.planning.stages import durations
+from everyway.explorer.automatic.frontier.planning.stages import durations
 from everyway.explorer.conclusion import more_copies
 from everyway.testing import CounterexampleFound, assert_survives
 
@@ -81,6 +81,8 @@ def test_the_automatic_search_finds_a_burst_and_lets_a_fix_have_more_copies():
 def test_the_automatic_search_passes_only_after_a_search_with_two_copies(monkeypatch):
     assert searched(Burst(4), "9s").outcome is Outcome.HOLDS
     monkeypatch.setattr(durations, "needs_more_copies", lambda *_: False)
-    monkeypatch.setattr("everyway.automatic.frontier.planning.stages.samples.may_withhold", lambda *_: False)
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.frontier.planning.stages.samples.may_withhold", lambda *_: False
+    )
     found = searched(Burst(4), "9s")
     assert (found.outcome, found["overflows"].why) == (Outcome.UNKNOWN, more_copies.TWO_COPIES_UNFINISHED)

@@ -27,9 +27,9 @@ from everyway import (
 )
 from everyway.answer.answer import answer_of
 from everyway.cli.program import app
-from everyway.executors.pool import plan_workers
 from everyway.explorer.control import memory
 from everyway.explorer.control.deadline import run_until, try_until
+from everyway.explorer.executors.pool import plan_workers
 from everyway.reports.frontier_wording import obstacle_lines
 from everyway.support import address_space
 from everyway.support.address_space import MIB, is_lack_of_memory, require_library, start_thread

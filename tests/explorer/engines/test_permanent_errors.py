@@ -6,8 +6,8 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, ModelError, Node, Protocol, always, check, choice, durable, eventually
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer.engines.tables.search import TableSearch
 
 

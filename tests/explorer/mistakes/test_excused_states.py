@@ -113,9 +113,11 @@ def test_a_final_state_need_not_be_defined_outside_the_constraint():
 
 def test_a_journal_that_predates_the_assumption_continues_with_it(tmp_path, monkeypatch):
     options = {"quick": True, "workers": 1, "checkpoints": tmp_path}
-    monkeypatch.setattr("everyway.automatic.frontier.checks.result.constraint_assumptions", lambda *_: ())
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.frontier.checks.result.constraint_assumptions", lambda *_: ()
+    )
     with monkeypatch.context() as patch:
-        patch.setattr("everyway.automatic.frontier.storage.journal.FORMAT", "everyway-climb/10")
+        patch.setattr("everyway.explorer.automatic.frontier.storage.journal.FORMAT", "everyway-climb/10")
         assert excuses(climb(Constrained(), **options)) == []
     assert excuses(climb(Constrained(), resumes=True, **options)) == [TEXT]
     assert not (tmp_path / "restarted").exists()

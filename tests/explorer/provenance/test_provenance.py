@@ -9,7 +9,7 @@ import types
 import pytest
 
 from everyway import Limits, UsageError, check, climb
-from everyway.automatic.frontier.results.progress import stop_after
+from everyway.explorer.automatic.frontier.results.progress import stop_after
 from everyway.explorer.provenance.fingerprint import Constants, Fingerprints
 
 pytestmark = pytest.mark.usefixtures("without_growth_hint")

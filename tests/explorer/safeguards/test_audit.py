@@ -22,8 +22,8 @@ from everyway import (
     recoverable,
 )
 from everyway.answer.case import case_of
-from everyway.automatic.frontier.checks import tasks
 from everyway.explorer import Check, explore
+from everyway.explorer.automatic.frontier.checks import tasks
 from everyway.explorer.engines.dead_messages.guesses import DeadMessages
 from everyway.explorer.engines.decision_diagrams.space import StateSpace
 from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES, Sample

@@ -21,8 +21,8 @@ from everyway import (
     recoverable,
     timeout,
 )
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer import Check, Limits
+from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer.growth import pile_up
 
 ENGINES = [{}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}, {"search": "dfs"}]

@@ -5,13 +5,13 @@ import math
 import pytest
 
 from everyway import Shared, System, action, eventually, never, simulate
-from everyway.automatic.frontier.checks.tasks import CheckTemplate
-from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.knowledge.shrunk_violations import add_sample
-from everyway.automatic.frontier.results.merging import frontier_of
-from everyway.automatic.frontier.space.novelty_schedule import STRATEGIES
-from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.knowledge.shrunk_violations import add_sample
+from everyway.explorer.automatic.frontier.results.merging import frontier_of
+from everyway.explorer.automatic.frontier.space.novelty_schedule import STRATEGIES
+from everyway.explorer.automatic.novelty.search import NoveltySearch
 from everyway.explorer.shrinking.bounds import Counterexample, lower_bounds
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import ViolationTest

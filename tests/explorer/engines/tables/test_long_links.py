@@ -7,7 +7,7 @@ import pytest
 from testkit.traffic import Data, Traffic, has_long_link, set_link_limits
 
 from everyway import Envelope, Faults, Limits, Network, System, always, check
-from everyway.automatic.frontier.checks.shared_tables import SharedTableSearch
+from everyway.explorer.automatic.frontier.checks.shared_tables import SharedTableSearch
 from everyway.explorer.control.memory import MemoryBudget
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engines.tables.links import arrays as link_arrays

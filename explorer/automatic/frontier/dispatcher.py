@@ -1,0 +1,192 @@
+"""Submits the requests of the agenda to the workers, and takes their results in the order of submission."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import deque
+from collections.abc import Callable
+from concurrent.futures import Executor
+from typing import NamedTuple
+
+from attrs import evolve
+
+from everyway.explorer.control.deadline import AbortedError
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.executors.pool import Job, Workers
+
+from .agenda import Agenda
+from .checks.result import CheckResult
+from .checks.tasks import ABORT_AFTER_SECONDS, Task, TaskFailure, run
+from .ending import ClimbLimits
+from .planning.plan import Plan
+from .planning.requests import SAMPLE_WORK, Request
+from .planning.task_builder import TaskBuilder
+from .storage.journal import Journal
+
+QUEUE_DEPTH = 6
+"""How many checks are chosen ahead of the first result. It is fixed, so the choice is independent of the workers."""
+
+
+class _Running(NamedTuple):
+    """A check that was submitted."""
+
+    request: Request
+    job: Job[Task, CheckResult | TaskFailure]
+    is_recalled: bool
+    """Whether the result comes from the journal."""
+
+
+class Dispatcher:
+    """Runs the checks of one search.
+
+    Args:
+        plan: the plan, with the results so far.
+        agenda: supplies the requests, and takes their results.
+        limits: the limits of the search.
+        max_memory: the memory limit of each process, in bytes.
+        executor: runs the checks; by default they run in this process.
+        on_progress: called several times a second while a check runs.
+    """
+
+    def __init__(
+        self,
+        plan: Plan,
+        agenda: Agenda,
+        limits: ClimbLimits,
+        *,
+        max_memory: int | None,
+        executor: Executor | None,
+        on_progress: Callable[..., None],
+    ) -> None:
+        self._plan = plan
+        self._state = plan.state
+        self._agenda = agenda
+        self._limits = limits
+        self.tasks = TaskBuilder(plan.state, max_memory)
+        self.current = plan.state.space.default
+        """The configuration whose result the search is waiting for."""
+        self.journal: Journal | None = None
+        """Supplies the results of an earlier search, and stores those of this one."""
+        self._workers: Workers[Task, CheckResult | TaskFailure] = Workers(run, executor, on_progress)
+        self._running: deque[_Running] = deque()
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether the results of all submitted checks have been taken."""
+        return not self._running
+
+    # Submitting checks.
+
+    def fill_queue(self) -> None:
+        """Submit waiting requests, as far as the queue and the budget allow."""
+        while len(self._running) < QUEUE_DEPTH and (queue := self._agenda.urgent or self._agenda.waiting):
+            work_left = math.inf if self._agenda.urgent else self._limits.budget.left - self._reserved_work
+            if queue[0].work > work_left and self._running:
+                return  # they may use less than their limits
+            self._submit(queue.popleft(), work_left)
+
+    def run_now(self, request: Request, max_work: float) -> None:
+        """Run one check with a further limit on its work, and record its result. No other check may be running."""
+        self._submit(request, self._limits.budget.left, max_work)
+        if self._running:
+            self.take_result()
+
+    @property
+    def _reserved_work(self) -> float:
+        checks = [check for check in self._running if not check.is_recalled]
+        if self._limits.is_finishing and self._state.evidence.time_mode.is_timed:
+            return sum(check.job.task.max_work for check in checks)  # most samples of zones reach their limit
+        return sum(check.request.work for check in checks)
+
+    def _submit(self, request: Request, work_left: float, max_work: float = math.inf) -> None:
+        """Start a check, unless it is unnecessary or there is no work left for it."""
+        request = self._state.history.with_bound(request)
+        names = self._state.history.promises_for(request)
+        task = self._task(request, names) if names else None
+        if task is None:
+            if request.attempt is not None:
+                self._state.novelty.discard(request.attempt.bounds)
+            return
+        self._state.history.started.add(request)
+        if self.journal is not None and (stored := self.journal.take(request, task.skipped)) is not None:
+            self._running.append(_Running(request, Job.done(task, stored), is_recalled=True))
+        elif work_left < (request.work if request.is_sample else SAMPLE_WORK) and not self._must_run:
+            self._limits.has_skipped_checks = True
+        else:
+            usual = task.max_work if request.is_sample else min(request.work, work_left)
+            task = evolve(task, max_work=min(usual, max_work))
+            self._running.append(_Running(request, self._workers.submit(task), is_recalled=False))
+
+    @property
+    def _must_run(self) -> bool:
+        """Whether the next check runs even beyond the budget."""
+        return not self._state.evidence.checks or (
+            self._plan.owes_single_faults and not self._limits.is_finishing
+        )
+
+    def _task(self, request: Request, names: set[str]) -> Task | None:
+        seconds = self._limits.check_seconds(request.expected_work)
+        if (task := self.tasks.build(request, names, seconds)) is None:
+            return None
+        deadline = self._workers.worker_deadline(self._limits.deadline)
+        return evolve(task, deadline=deadline, records_inputs=self.journal is not None)
+
+    # Taking results.
+
+    def take_result(self) -> None:
+        """Wait for the oldest running check and record its result."""
+        request, job, is_recalled = self._running[0]
+        self.current = request.config
+        deadline = min(
+            self._limits.deadline, time.monotonic() + self._limits.check_seconds(request.expected_work)
+        )
+        try:
+            result = self._workers.result(job, deadline + ABORT_AFTER_SECONDS)
+        except AbortedError:
+            job.future.cancel()
+            result = CheckResult.aborted(StopReason.MAX_SECONDS)
+        self._running.popleft()
+        if isinstance(result, TaskFailure):
+            self._agenda.add_failure(request, result)
+            return
+        if self.journal is not None:
+            self.journal.record(request, job.task.skipped, result)
+        if result.stopped_by == StopReason.INTERRUPT:
+            raise KeyboardInterrupt
+        self._limits.record(result)
+        if result.is_cut and job.task.max_work < request.work:
+            self._limits.has_skipped_checks = True
+        self._charge(request, result, is_recalled=is_recalled)
+        self.tasks.record(request, result)
+        self._agenda.add_result(request, result)
+
+    def _charge(self, request: Request, result: CheckResult, *, is_recalled: bool) -> None:
+        work = self._limits.budget.charge(result.effort, self._state.space.parameters_of(request.config))
+        if request.bound and result.is_complete:
+            # What exceeds its limit went into the waits beyond the bound.
+            self._state.add_side_work(max(0.0, work - request.work))
+        self._limits.budget.cpu_seconds += result.cpu_seconds
+        if is_recalled:  # a resumed search has its whole budget for new checks
+            self._limits.budget.total += work + result.effort.overhead
+
+    def take_last_results(self) -> None:
+        """At the deadline, wait for the checks that have started. They end then too, and may have found a violation."""
+        self._running = deque(check for check in self._running if not check.job.future.cancel())
+        while self._running:
+            self.take_result()
+
+    # Cancelling checks.
+
+    def postpone_long_checks(self) -> None:
+        """Return the running checks to the agenda unless all are samples."""
+        if not all(check.request.is_sample for check in self._running):
+            cancelled = [check.request for check in self._running]
+            self._state.history.started.difference_update(cancelled)
+            self._agenda.waiting.extendleft(reversed(cancelled))
+            self.cancel_running()
+
+    def cancel_running(self) -> None:
+        """Cancel all checks whose results have not been taken."""
+        self._workers.cancel([check.job for check in self._running])
+        self._running.clear()
