@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from everyway.counterexamples.explaining.headline import describe_round
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import RootCause, Trace
@@ -11,9 +9,7 @@ from everyway.counterexamples.wording.modelled_network import split_notes
 from everyway.counterexamples.wording.sentences import capitalized, format_steps
 from everyway.support.duration import format_time
 
-if TYPE_CHECKING:
-    from .frame import Frame
-
+lazy from .frame import Frame
 
 CONTINUATION_HEADING = "What happens next, for example:"
 
@@ -60,8 +56,6 @@ def _refusal_notes(trace: Trace) -> dict[int, str]:
 
 def frame_of(trace: Trace) -> Frame:
     """Return the texts around a picture of a run. The name of the promise appears once."""
-    from .frame import Frame  # the terminal uses this module too, and needs no SVG
-
     name = capitalized(trace.property)
     # The summary begins with the number of steps, which does not count a continuation.
     summary = f"stuck after {trace.summary}" if trace.continuation and not trace.stall else trace.summary

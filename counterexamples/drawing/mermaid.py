@@ -10,6 +10,8 @@ import re
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 
+lazy from rich.cells import cell_len, chop_cells
+
 from everyway.counterexamples.runs.folding import describe_fold
 from everyway.counterexamples.trace import Trace, TraceStep
 from everyway.counterexamples.wording.labels import repeats_label
@@ -62,8 +64,6 @@ def _label(texts: Iterable[str], width: int = _LINE_CHARS) -> str:
 
 def _wrap(text: str, width: int) -> list[str]:
     """Break a text into lines of at most ``width`` cells. A Chinese character takes two."""
-    from rich.cells import cell_len, chop_cells  # importing everyway must not load rich
-
     lines: list[str] = []
     for word in re.findall(r"[^ ]+", text):
         if lines and cell_len(f"{lines[-1]} {word}") <= width:

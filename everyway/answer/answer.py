@@ -17,6 +17,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.mistakes.vacuity import IDLE_HANDLER, IGNORED_MESSAGE, established, reword_for_options
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.property import Property, PropertyKind
+lazy from everyway.counterexamples.replaying.closest_run import closest_run
 
 from .advice import advise_on_check, advise_on_frontier
 from .case import Case, case_in, case_of, has_case, has_unconfirmed_run
@@ -144,8 +145,6 @@ class CheckAnswer(Answer[CheckRecord]):
                 verdict.property.kind is PropertyKind.POSSIBLE and verdict.outcome is Outcome.UNKNOWN
             )
             if is_open_goal and (record.statistics.pruned or needs_copies(verdict)):
-                from everyway.counterexamples.replaying.closest_run import closest_run
-
                 yield verdict, closest_run(record.system, verdict.property, record.check.timing)
 
     def with_repairs(self) -> list[RepairedResult]:

@@ -17,6 +17,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.language import System
 
 from .record import CheckRecord
+lazy from .follow_up import further_limits
 
 if TYPE_CHECKING:
     from everyway.counterexamples.explaining.explanation import Explanation
@@ -104,7 +105,6 @@ class Case:
     def explanation(self) -> Explanation:
         """Which faults a violation needs, and which other steps would have avoided it. This runs further checks."""
         from .explanation import explain
-        from .follow_up import further_limits
 
         record = self.record
         if self.verdict.path is None:  # no run reaches the goal, so no step or fault is to blame

@@ -17,6 +17,8 @@ from everyway.language.node import role_of
 from everyway.language.transition_system import initial_nodes, short_lookahead
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
+lazy from everyway.counterexamples.conditions.calls import probing
+lazy from everyway.counterexamples.conditions.idle import own_guard
 
 from .caveats import describe_group
 
@@ -63,8 +65,6 @@ def describe_notices(
 
 def _quote_guard(check: Check, call: HandlerCall, shown: Collection[tuple[str, int]]) -> list[str]:
     """Return the conditions of the guard that made a call refuse, unless the run shows why it refuses."""
-    from everyway.counterexamples.conditions.idle import own_guard
-
     reasons = [test.describe() for test in call.last_test]
     if all((reason.file, reason.line) in shown for reason in reasons):
         return []
@@ -85,7 +85,6 @@ def _handlers_in(check: Check, notice: Finding) -> list[tuple[str, str]]:
 
 
 def _furthest_calls(check: Check) -> dict[tuple[str, str], HandlerCall]:
-    from everyway.counterexamples.conditions.calls import probing
     from everyway.counterexamples.conditions.idle import idle_handlers
     from everyway.counterexamples.runs.sample_runs import sample_runs
 

@@ -17,10 +17,10 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.mistakes.vacuity import assumptions, notices
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.support.printable import printable
+lazy from everyway.explorer.engines.distance import ViolationDistances
 
 if TYPE_CHECKING:
     from everyway.explorer.automatic.frontier.frontier import Frontier
-    from everyway.explorer.engines.distance import ViolationDistances
 
 MAX_STAGE_SECONDS = 60.0
 """Ends a stage of an explanation if the model is far slower than usual, or never returns."""
@@ -132,8 +132,6 @@ class CheckRecord:
     @cached_property
     def dangers(self) -> ViolationDistances:
         """The distance to violation of each searched state, for each property."""
-        from everyway.explorer.engines.distance import ViolationDistances
-
         from .follow_up import decide_further, further_limits, skipping_unfit_checks
 
         search = self.search

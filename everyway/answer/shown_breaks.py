@@ -13,6 +13,7 @@ from everyway.explorer import Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import System, World
 from everyway.language.semantics.lasting_faults import LastingFaults
+lazy from everyway.explorer.automatic.frontier.space.inference import REPAIRABLE
 
 if TYPE_CHECKING:
     from everyway.explorer.automatic.frontier.frontier import Break, Frontier
@@ -118,8 +119,4 @@ def only_lacks_majority(found: Break) -> bool:
 
 
 def _is_about_progress(found: Break) -> bool:
-    from everyway.explorer.automatic.frontier.space.inference import (
-        REPAIRABLE,  # a single check does not load this
-    )
-
     return found.verdict.property.kind in REPAIRABLE

@@ -21,14 +21,18 @@ from everyway.language.semantics.bound import NO_BOUND, NO_BOUNDARY
 from everyway.language.semantics.lasting_faults import describe_lasting
 from everyway.language.semantics.runs import Transition
 from everyway.language.transition_system import TransitionSystem, has_parts, with_bound
+lazy from everyway.counterexamples.replaying.closest_run import closest_run
+lazy from everyway.counterexamples.replaying.stalls import replayed_lockout, replayed_stall
+lazy from everyway.counterexamples.runs.rounds import describe_changes
+lazy from everyway.explorer.liveness.pending import Obligation
+lazy from everyway.explorer.safeguards.stalls.held_timers import SHOWN_STEPS
+lazy from everyway.explorer.safeguards.stalls.shown_loop import loop_to_show
 
 
 def trace_for(check: Check, verdict: Verdict, *, remark: str = "") -> Trace:
     """Replay the run of a verdict. For a goal that is never reached, return a run that comes close to it."""
     system, prop = check.system, verdict.property
     if verdict.path is None:
-        from everyway.counterexamples.replaying.closest_run import closest_run
-
         return closest_run(system, prop, check.timing)
     if verdict.stall is not None:
         return _stalled_trace(check, verdict)
@@ -65,10 +69,6 @@ def _without_bound(check: Check, prop: Property) -> tuple[TransitionSystem, Prop
 
 def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     """Replay a run that has stalled. If no continuation reaches the goal, that is confirmed as for a trap."""
-    from everyway.counterexamples.replaying.stalls import replayed_lockout, replayed_stall
-    from everyway.explorer.liveness.pending import Obligation
-    from everyway.explorer.safeguards.stalls.held_timers import SHOWN_STEPS
-
     assert verdict.stall is not None
     prop, region = without_boundary(verdict.property), verdict.stall.region
     schedule = [(visit.action, visit.state) for visit in verdict.path or ()]
@@ -125,8 +125,5 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
 def _find_round(
     verdict: Verdict, system: TransitionSystem, run: Sequence[Transition], earliest: int
 ) -> Round | None:
-    from everyway.counterexamples.runs.rounds import describe_changes
-    from everyway.explorer.safeguards.stalls.shown_loop import loop_to_show
-
     loop = loop_to_show(verdict, system, run, earliest)
     return None if loop is None else Round(loop.first, loop.last, describe_changes(loop.states))

@@ -16,6 +16,7 @@ from everyway.explorer.safeguards.stalls.numbered_traffic import NUMBERED_TRAFFI
 from everyway.invariants import Property
 from everyway.language import Shared, System
 from everyway.language.transition_system import TransitionSystem
+lazy from everyway.counterexamples.trace import cite
 
 from .record import CheckRecord
 
@@ -142,7 +143,5 @@ def _measure(check: Check, statistics: Statistics, promises: Sequence[Property])
 
 
 def _cite_first(lines: tuple[SourceLine, ...]) -> str:
-    from everyway.counterexamples.trace import cite
-
     rest = f" and {len(lines) - MAX_LINES} more" if len(lines) > MAX_LINES else ""
     return cite(lines[:MAX_LINES]) + rest

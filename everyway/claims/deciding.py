@@ -22,6 +22,7 @@ from everyway.language import Protocol, System
 from everyway.language.fairness import describe_fairness
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import spaced
+lazy from everyway.counterexamples.drawing.svg import to_svg
 
 from .statement import describe_model, statement
 
@@ -120,8 +121,6 @@ def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
     trace = report.trace(verdict) if verdict.path is not None else None
     picture = ""
     if pictures and trace is not None:
-        from everyway.counterexamples.drawing.svg import to_svg
-
         picture = to_svg(trace, "auto")
     return Decision(
         statement(case, found),

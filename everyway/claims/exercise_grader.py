@@ -20,6 +20,7 @@ from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.explorer import Check, Limits, Outcome
 from everyway.language import UsageError, did_you_mean
+lazy from everyway.explorer.resolvers.targets import find_target
 
 ORDER = (
     "two-generals",
@@ -136,7 +137,6 @@ def judge(asked: Exercise, path: Path) -> Grade:
     Raises ``UsageError`` if the file cannot be run, or if more than the gap was changed.
     """
     from everyway.cli.parameters import faults
-    from everyway.explorer.resolvers.targets import find_target
 
     changed = list(_changed(asked.text, path))
     if changed:

@@ -9,6 +9,10 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from attrs import evolve
+lazy from rich.console import Console, Group
+lazy from rich.live import Live
+lazy from rich.spinner import Spinner
+lazy from rich.text import Text
 
 from everyway.support.glyphs import with_ascii_symbols
 from everyway.support.naming import counted
@@ -18,9 +22,6 @@ from .progress import stopping_for_input
 from .terminal import console, supports_unicode
 
 if TYPE_CHECKING:
-    from rich.live import Live
-    from rich.text import Text
-
     from everyway.explorer.automatic.frontier.frontier import Frontier
     from everyway.explorer.automatic.frontier.results.progress import Progress
 
@@ -41,8 +42,6 @@ class SearchProgress:
         self._shows_scope = self._shows_table = True
         self._checks, self._updated, self._shown = -1, -math.inf, -math.inf
         if live is not None:
-            from rich.spinner import Spinner
-
             self._spinner = Spinner("line" if ascii_only else "dots", style="green")
 
     @property
@@ -94,8 +93,6 @@ class SearchProgress:
         self._live.start()
 
     def _set_table(self, frontier: Frontier) -> None:
-        from rich.text import Text
-
         from .frontier_summary import summarize_standings
         from .summary import print_body
 
@@ -108,9 +105,6 @@ class SearchProgress:
         self._table = list(Text.from_ansi(captured.get().rstrip("\n")).split())
 
     def _show(self, status: str) -> None:
-        from rich.console import Group
-        from rich.text import Text
-
         assert self._live is not None
         status = printable(with_ascii_symbols(status) if self._ascii_only else status)
         text = Text(status, style="dim")
@@ -151,9 +145,6 @@ def search_progress(*, is_wanted: bool, ascii_only: bool) -> Iterator[SearchProg
     if not is_wanted or not sys.stderr.isatty():
         yield SearchProgress()
         return
-    from rich.console import Console
-    from rich.live import Live
-
     out = Console(file=sys.stderr)
     # Without a refresh thread, the workers are forked from a process with one thread.
     with Live(console=out, transient=True, auto_refresh=False) as live, stopping_for_input(live.stop):

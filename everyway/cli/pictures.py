@@ -22,6 +22,9 @@ from everyway.support.address_space import describe_lack_of_memory
 from everyway.support.output_files import write_file, write_python
 from everyway.support.printable import printable
 from everyway.support.shell import command_line
+lazy from everyway.api.views.regression import as_test
+lazy from everyway.counterexamples.drawing.converters import require_pdf
+lazy from everyway.counterexamples.drawing.render import FORMATS, RUN_FORMATS, checked_suffix
 
 from .options import PictureOptions, without_option
 from .terminal import results
@@ -61,9 +64,6 @@ def validate_picture_paths(options: PictureOptions) -> None:
     """
     if not (options.diagram or options.graph):
         return
-    from everyway.counterexamples.drawing.converters import require_pdf
-    from everyway.counterexamples.drawing.render import FORMATS, RUN_FORMATS, checked_suffix
-
     for paths, formats in ((options.diagram, RUN_FORMATS), (options.graph, FORMATS)):
         for path in paths:
             if checked_suffix(path, formats) == ".pdf":
@@ -107,8 +107,6 @@ def save_test(report: CheckRecord, paths: Sequence[Path], *, silent: bool) -> No
     """Write the shortest counterexample, or else a stall, as a test."""
     if not paths:
         return
-    from everyway.api.views.regression import as_test
-
     cases = answer_of(report).cases
     violations = [one for one in cases[:1] if one.verdict.path and one.verdict.outcome is Outcome.VIOLATED]
     case = next(iter([*violations, *(one for one in cases if one.verdict.has_stalled)]), None)

@@ -11,6 +11,10 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperGroup
 
+lazy from everyway import __version__
+
+lazy from .target import may_be_target
+
 GROUPS = {
     "Check a model": {
         "check": "everyway.cli.commands.check:check",
@@ -149,8 +153,6 @@ class Program(TyperGroup):
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         """Return the command that the arguments begin with, or fail with a hint at the one that was meant."""
         if args[0] not in COMMANDS and not ctx.resilient_parsing:
-            from .target import may_be_target
-
             for meant, others in _OTHER_NAMES.items():
                 if args[0] in others.split():
                     ctx.fail(f"No such command '{args[0]}'. Did you mean '{meant}'?")
@@ -181,7 +183,5 @@ def _everyway(
     version: Annotated[bool, typer.Option("--version", help="Print the version.")] = False,
 ) -> None:
     if version:
-        from everyway import __version__
-
         typer.echo(f"everyway {__version__}")
         raise typer.Exit

@@ -11,6 +11,8 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Protocol, TextIO, cast
 
+lazy from rich.status import Status
+
 from everyway.explorer import ProgressCallback, Statistics
 from everyway.explorer.control.memory import format_size
 from everyway.support.glyphs import has_symbols
@@ -66,7 +68,6 @@ def spinner(first_line: str, *, is_wanted: bool = True) -> Iterator[ShowStatus |
         yield None
         return
     from rich.console import Console, Group
-    from rich.status import Status
     from rich.text import Text
 
     out = Console(stderr=True)

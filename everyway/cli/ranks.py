@@ -10,16 +10,15 @@ import subprocess
 import sys
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import typer
 
 from everyway.language import UsageError
 from everyway.reports.exit_codes import ALL_CODES, USAGE_ERROR, VIOLATED
 from everyway.support.shell import install_command
+lazy from everyway.explorer.engines.large.ranks import Ranks
 
-if TYPE_CHECKING:
-    from everyway.explorer.engines.large.ranks import Ranks
+lazy from .child_process import own_command
 
 MPI_PREFIX = "mpi:"
 """The prefix of ``--on mpi:N``, which starts N ranks for one search."""
@@ -66,8 +65,6 @@ def relaunch_under_mpi(on: str) -> None:
     program = str(beside) if beside.exists() else shutil.which("mpiexec")
     if program is None or find_spec("mpi4py") is None:
         raise UsageError(f"MPI is not installed: {install_command('mpi4py', 'mpich')}.")
-    from .child_process import own_command
-
     command = [program, "-n", count, *own_command(), *sys.argv[1:]]
     # In its own session mpiexec gets Ctrl-C only from here, and so only once. A second would kill all ranks.
     with subprocess.Popen(
@@ -86,8 +83,6 @@ def relaunch_under_mpi(on: str) -> None:
 
 def ranks_of_search() -> Ranks | None:
     """Return the ranks of the MPI search, or None if there is only one."""
-    from everyway.explorer.engines.large.ranks import Ranks
-
     ranks = Ranks()
     if ranks.count == 1 and _has_several_ranks():
         raise UsageError(

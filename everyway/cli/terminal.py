@@ -11,17 +11,17 @@ import sys
 import textwrap
 from collections.abc import Iterator
 from contextlib import contextmanager, redirect_stdout
-from typing import TYPE_CHECKING, Any, TextIO, TypeGuard
+from typing import Any, TextIO, TypeGuard
 
 import typer
+lazy from rich.cells import cell_len
+lazy from rich.console import Console
+lazy from rich.text import Text
 
 from everyway.reports.exit_codes import USAGE_ERROR
 from everyway.support.duration import SPACE_BEFORE_UNIT
 from everyway.support.glyphs import for_encoding, has_symbols
 from everyway.support.printable import is_printable, printable, printable_lines
-
-if TYPE_CHECKING:
-    from rich.console import Console
 
 BROKEN_PIPE = 141
 """The exit code that a shell reports for a program killed by SIGPIPE."""
@@ -131,7 +131,6 @@ def console(out: TextIO | None = None, *, ascii_only: bool = False) -> Console:
 
     It replaces the symbols that its encoding lacks. With ``ascii_only``, that encoding is ASCII.
     """
-    from rich.console import Console
     from rich.segment import Segment
 
     class Terminal(Console):
@@ -167,8 +166,6 @@ def wrap_for_stderr(text: str) -> str:
 
 
 def _wrap_line(line: str, width: int) -> Iterator[str]:
-    from rich.cells import cell_len
-
     indent = " " * (len(line) - len(line.lstrip(" ")))
     current = ""
     for piece in _UNBREAKABLE.findall(line):
@@ -249,8 +246,6 @@ def say(
 
     A label that reaches ``column`` gets a line of its own.
     """
-    from rich.text import Text
-
     lead = for_encoding(printable(lead), console.encoding)
     words = for_encoding(printable_lines(words), console.encoding)
     if lead and (not words or len(lead) >= column):

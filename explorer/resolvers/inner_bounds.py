@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 from typing import Any
+lazy import logging
 
 from everyway.language import EverywayError, Shared, System, UsageError, did_you_mean
 from everyway.language.boundary import bound_of, own_boundary, parts_of
@@ -49,8 +50,6 @@ def _report_unseen(outer: str, inner: str, seen: list[str]) -> None:
 
 
 def _warn(text: str) -> None:
-    import logging  # slow to import, and rarely needed
-
     logging.getLogger("everyway").warning("bound: %s", text)
 
 

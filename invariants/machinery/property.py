@@ -26,6 +26,7 @@ from everyway.support.errors import EverywayError, ModelError, describe_failure
 from everyway.support.truth_value import is_numpy_bool
 
 from .request_fields import call_predicate
+lazy from .temporal import both, either, opposite
 
 Predicate = Callable[..., Any]
 
@@ -217,30 +218,20 @@ class Property:
 
     def __and__(self, other: Property) -> Property:
         """Return the temporal property that every fair run satisfies both operands."""
-        from .temporal import both
-
         return both(self, other)
 
     def __or__(self, other: Property) -> Property:
         """Return the temporal property that every fair run satisfies at least one operand."""
-        from .temporal import either
-
         return either(self, other)
 
     def __rand__(self, other: Property) -> Property:
-        from .temporal import both
-
         return both(other, self)
 
     def __ror__(self, other: Property) -> Property:
-        from .temporal import either
-
         return either(other, self)
 
     def __invert__(self) -> Property:
         """Return the temporal property that no fair run satisfies this one."""
-        from .temporal import opposite
-
         return opposite(self)
 
     def __str__(self) -> str:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
+lazy from rich.text import Text
+
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import say, supports_unicode
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
@@ -101,8 +103,6 @@ class ProofPrinter(TheoryPrinter):
 
     def _raw(self, parts: Iterable[tuple[str, str]]) -> None:
         """Print one line of styled pieces, truncated to the terminal's width."""
-        from rich.text import Text
-
         line = Text(no_wrap=True, overflow="ellipsis")
         for words, style in parts:
             line.append(self._plain(words), style=style)

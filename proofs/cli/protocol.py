@@ -9,6 +9,9 @@ from pathlib import Path
 from typing import Literal
 
 import typer
+lazy from rich.padding import Padding
+lazy from rich.table import Table
+lazy from rich.text import Text
 
 from everyway.api.views.captions import MARKS
 from everyway.cli.parameters import build, parse_pair
@@ -40,6 +43,9 @@ from everyway.support.naming import counted, enumerated
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable
 from everyway.support.shell import command_line
+lazy from everyway.counterexamples.drawing.theme import THEMES
+lazy from everyway.counterexamples.terminal import TerminalDiagram
+lazy from everyway.proofs.reports.protocol_step import save_step
 
 from .findings import print_findings
 from .options import ProofOptions
@@ -140,9 +146,6 @@ def _save_queries(queries: Queries, folder: Path) -> None:
 
 def _draw(proof: ProtocolProof, path: Path, theme: Literal["light", "dark"]) -> str:
     """Draw the first violating run, or else the first step that was not excluded, and return a note."""
-    from everyway.counterexamples.drawing.theme import THEMES
-    from everyway.proofs.reports.protocol_step import save_step
-
     if violations := [result.violation for result in proof.promises if result.violation is not None]:
         violations[0].draw(path, theme=theme)
     elif unproved := [result for result in proof.promises if result.attempt.step]:
@@ -221,8 +224,6 @@ class _Printer:
 
     def _print_failure(self, result: PromiseProof) -> None:
         """Print the counterexample, the line that stopped the prover, or the step that could not be excluded."""
-        from everyway.counterexamples.terminal import TerminalDiagram
-
         self._out.print()
         self._out.rule(style="dim")
         if result.outcome is ProofOutcome.UNKNOWN:
@@ -238,10 +239,6 @@ class _Printer:
         self._section("try", advice(self._proof.protocol, result))
 
     def _print_step(self, attempt: Attempt) -> None:
-        from rich.padding import Padding
-        from rich.table import Table
-        from rich.text import Text
-
         lines = []
         if attempt.omits_nodes:
             lines.append("Not every node of a large instance is shown.")

@@ -24,6 +24,7 @@ from everyway.proofs.language import Theory
 from everyway.proofs.reports.picture import validate_suffix
 from everyway.support.catalogue import library_name
 from everyway.support.spelling import is_python_file, match_case
+lazy from everyway.proofs.cli.protocol import prove_model
 
 
 class ProveCommand(ModelCommand):
@@ -147,8 +148,6 @@ def _validate_options(options: ProofOptions) -> None:
 def _prove_model(
     context: typer.Context, kind: type, name: str, words: list[str], options: ProofOptions
 ) -> int:
-    from everyway.proofs.cli.protocol import prove_model  # it loads NumPy
-
     warn_of_clashes(context, kind, options.param)
     return prove_model(kind, name, words, options, options_of(context.command))
 

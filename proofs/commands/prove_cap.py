@@ -6,6 +6,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
+lazy from rich.table import Table
+lazy from rich.text import Text
 
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
@@ -146,9 +148,6 @@ def _tables(answer: TableAnswer) -> list[tuple[str, str]]:
 
 
 def _print_strategy(answer: TableAnswer, out: Console) -> None:
-    from rich.table import Table
-    from rich.text import Text
-
     strategy = answer.synthesis.strategy
     assert strategy is not None
     say(out, f"{answer.question.name}: {answer.question.words}", "bold")

@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain
 from typing import Any
+lazy from itertools import combinations
 
 from attrs import define, evolve, field
 
@@ -262,8 +263,6 @@ class _Search:
         ]
 
     def _is_covered(self, clause: Clause) -> bool:
-        from itertools import combinations
-
         return any(
             part in self.covered for size in range(1, len(clause) + 1) for part in combinations(clause, size)
         )

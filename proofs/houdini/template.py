@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, permutations, product
 from typing import Any
+lazy from math import comb
 
 from attrs import field, frozen
 
@@ -317,6 +318,4 @@ def _key(atom: Formula, renamed: Mapping[int, Sort]) -> tuple[Any, ...]:
 
 
 def _choose(n: int, k: int) -> int:
-    from math import comb
-
     return comb(n, k)

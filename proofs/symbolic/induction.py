@@ -20,6 +20,7 @@ from typing import Any
 
 import attrs
 from attrs import define, field, frozen
+lazy import numpy as np
 
 from everyway.language import World
 from everyway.support.naming import shown
@@ -231,8 +232,6 @@ class _CandidateFilter:
     """Filters candidates: drops those whose facts are all true in some state."""
 
     def __init__(self, candidates: list[Lemma]) -> None:
-        import numpy as np
-
         self._np: Any = np
         self._facts = list(dict.fromkeys(fact for lemma in candidates for fact in lemma))
         numbers = {fact: number for number, fact in enumerate(self._facts)}

@@ -38,6 +38,7 @@ READERS = {
         live.actors.source_lines live.actors.threads live.file_locks live.races.frameworks.django_views
         live.races.frameworks.request live.races.frameworks.view_call live.serial.calls
         proofs.protocols.audit.dead_code proofs.protocols.audit.tracing support.caller_warning support.errors
+        support.import_finder
         """,
     ),
     "suspended frames": (

@@ -16,6 +16,11 @@ from everyway.cli.target import find_target
 from everyway.cli.terminal import console, results, say
 from everyway.language import UsageError, did_you_mean
 from everyway.support.naming import enumerated
+lazy from everyway.api.roles import role_diagram
+lazy from everyway.cli.pictures import validate_picture_paths
+lazy from everyway.cli.progress import print_note
+lazy from everyway.explorer.check import as_system
+lazy from everyway.explorer.growth.probe import GrowthWatch
 
 
 @command("list", more_words=True, examples=["everyway list"])
@@ -59,12 +64,6 @@ def show(
         _refuse_diagram_options(context)
         print_model(find_target(model.model, model.variant), model.model, console(), options_of(check))
         return
-    from everyway.api.roles import role_diagram
-    from everyway.cli.pictures import validate_picture_paths
-    from everyway.cli.progress import print_note
-    from everyway.explorer.check import as_system
-    from everyway.explorer.growth.probe import GrowthWatch
-
     validate_picture_paths(PictureOptions(graph=diagram))  # state machines have the formats of a graph
     subject = subject_of(context, model)
     options = environment_of(environment)

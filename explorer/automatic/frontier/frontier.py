@@ -23,6 +23,7 @@ from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.transition_system import TransitionSystem, fault_assumptions
 from everyway.support.naming import counted
 from everyway.support.printable import printable
+lazy from everyway.explorer.check import find_property
 
 from .space.axes import ANY
 from .space.budgets import Survival, is_within, only
@@ -530,7 +531,5 @@ class Frontier:
 
     def __getitem__(self, name: str) -> Standing:
         """Return the result for the promise with this name."""
-        from everyway.explorer.check import find_property
-
         properties = [standing.property for standing in self.standings]
         return self.standings[properties.index(find_property(name, properties))]

@@ -9,6 +9,7 @@ from everyway.invariants.machinery.property import Property
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import UsageError
+lazy from everyway.explorer.engines.simulation.table_walks import TableWalks
 
 from .walks import ReferenceWalks, Walks
 
@@ -35,6 +36,4 @@ def walk(
         raise UsageError(f"fault_rate must be a number from 0 to 1, not {rate}.")
     if not isinstance(system, System) or engine == "reference":
         return ReferenceWalks(system, properties, **options).run()
-    from everyway.explorer.engines.simulation.table_walks import TableWalks
-
     return TableWalks(system, properties, **options).run()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING
 
 from attrs import evolve
 
@@ -15,12 +14,10 @@ from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.machinery.property import Property
 from everyway.language.system import System
 from everyway.support.errors import ModelError
+lazy from everyway.explorer.engines.decision_diagrams.search import DiagramSearch, obstacle_for
 
 from .reference import refutes_quickly
 from .tables import TABLES
-
-if TYPE_CHECKING:
-    from everyway.explorer.engines.decision_diagrams.search import DiagramSearch
 
 INSPECTED_STATES = 20_000
 """The size of the table search that looks for a pile-up of undeliverable messages."""
@@ -33,14 +30,11 @@ class DiagramEngine(SearchEngine["DiagramSearch"]):
 
     def obstacle(self, check: Check, prop: Property | None = None) -> str:
         """Return why saturation does not apply."""
-        from everyway.explorer.engines.decision_diagrams.search import obstacle_for
-
         return obstacle_for(check.system, [] if prop is None else [prop], check.limits)
 
     def search(self, check: Check, allowance: Allowance) -> DiagramSearch:
         """Search by saturation. If the model turns out to be unsupported, the search has no results."""
         from everyway.explorer.engines.decision_diagrams.adapter import UnsupportedError
-        from everyway.explorer.engines.decision_diagrams.search import DiagramSearch
 
         if check.engine == "diagrams" and allowance.pile_up_watch is not None:
             allowance = evolve(

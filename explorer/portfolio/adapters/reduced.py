@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 from everyway.explorer.check import Check
 from everyway.explorer.control import prices
@@ -11,11 +10,12 @@ from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property
 from everyway.language.system import System
+lazy from everyway.explorer.engines.reduction.conditions import obstacle_for_property, obstacle_for_system
+lazy from everyway.explorer.engines.reduction.search import ReducedSearch
+lazy from everyway.explorer.engines.timed import clockless
+lazy from everyway.explorer.engines.timed.clockless import ClocklessSearch
 
 from .reference import refutes_quickly
-
-if TYPE_CHECKING:
-    from everyway.explorer.engines.reduction.search import ReducedSearch
 
 MIN_OPERATIONS, OPERATIONS_PER_ALLOWED_STATE = 2_000_000, 5
 """The search gives up after this many operations, plus this many for each state of the limit on states."""
@@ -33,8 +33,6 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
 
     def obstacle(self, check: Check, prop: Property | None = None) -> str:
         """Return why the reductions are not known to be exact."""
-        from everyway.explorer.engines.reduction.conditions import obstacle_for_property, obstacle_for_system
-
         if obstacle := obstacle_for_system(check.system, check.limits):
             return obstacle
         if check.strict and check.system.has_late_timeouts:
@@ -44,8 +42,6 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
         return "" if prop is None else obstacle_for_property(prop)
 
     def _search_class(self) -> type[ReducedSearch]:
-        from everyway.explorer.engines.reduction.search import ReducedSearch
-
         return ReducedSearch
 
     def search(self, check: Check, allowance: Allowance) -> ReducedSearch:
@@ -85,16 +81,12 @@ class ClocklessEngine(ReducedEngine):
 
     def obstacle(self, check: Check, prop: Property | None = None) -> str:
         """Return why a pass without clocks may not apply."""
-        from everyway.explorer.engines.timed import clockless
-
         assert isinstance(check.system, System)
         if prop is not None and prop.kind not in clockless.PROVED_KINDS:
             return clockless.NEEDS_CLOCKS
         return clockless.obstacle_to_dropping_clocks(check.system)
 
     def _search_class(self) -> type[ReducedSearch]:
-        from everyway.explorer.engines.timed.clockless import ClocklessSearch
-
         return ClocklessSearch
 
 

@@ -8,6 +8,7 @@ from attrs import frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Allowance, SearchEngine
+lazy from everyway.explorer.engines.simulation.engine import walk
 
 if TYPE_CHECKING:
     from everyway.explorer.engines.simulation.walks import Walks
@@ -25,8 +26,6 @@ class WalkEngine(SearchEngine["Walks"]):
 
     def search(self, check: Check, allowance: Allowance) -> Walks:
         """Take walks up to the limit on depth."""
-        from everyway.explorer.engines.simulation.engine import walk
-
         seconds = check.limits.max_seconds
         return walk(
             check.system,
