@@ -7,8 +7,6 @@ The script fails if the geometric mean of the ratios is above 1.25, if a check w
 or if it is over 15% slower than in the other checkout, which needs its own ``.venv``.
 """
 
-from __future__ import annotations
-
 import argparse
 import math
 import os

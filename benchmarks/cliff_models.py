@@ -2,8 +2,6 @@
 
 # ruff: noqa: D102 (the classes document their handlers)
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import frozen

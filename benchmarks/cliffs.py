@@ -5,8 +5,6 @@
 It uses only what earlier releases have too, so their Python can run it for comparison.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

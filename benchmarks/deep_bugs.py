@@ -5,8 +5,6 @@
 The exit code is 1 if a bug is missed within the default work budget. Work does not depend on the machine.
 """
 
-from __future__ import annotations
-
 import argparse
 import math
 import os

@@ -1,7 +1,5 @@
 """Further deep bugs, each one change to a correct model with its default sizes."""
 
-from __future__ import annotations
-
 from attrs import evolve
 from viewstamped import DoViewChange, Recovery, RecoveryResponse, Replica, Viewstamped
 

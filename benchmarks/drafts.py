@@ -4,8 +4,6 @@ The drafts are the right ones of ``tests/designs/drafts/``. Each twin has the bo
 both cover the same states. The times are CPU times of one process, including its start and the report.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import resource

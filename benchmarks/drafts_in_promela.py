@@ -4,8 +4,6 @@ Timeouts are early, and there are no faults. A state beyond the bound is stored 
 message is in flight twice, so a link is a set of bits, with one bit for each number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 MAX_LAPS = 2

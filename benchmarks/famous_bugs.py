@@ -1,7 +1,5 @@
 """Five published bugs, each in a model with its default sizes and without parameters that narrow the search."""
 
-from __future__ import annotations
-
 from attrs import frozen
 from viewstamped import Diskless
 from zab import EarlyAcknowledgement

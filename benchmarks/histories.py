@@ -5,8 +5,6 @@ Usage: ``python benchmarks/histories.py FOLDER``. The folder has a file ``expect
 Python. The exit code is 1 if a verdict is wrong or a history takes more than ten seconds.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import statistics

@@ -1,7 +1,5 @@
 """The known numbers of states and transitions of the benchmark models."""
 
-from __future__ import annotations
-
 GRAY_LAMPORT = {
     1: (12, 19),
     2: (56, 153),

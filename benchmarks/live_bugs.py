@@ -4,8 +4,6 @@ Each measurement is a fresh pytest process with a fresh server, and includes the
 of all processes, the server's included. Installation is not measured. It needs the dev extra, PostgreSQL and Redis.
 """
 
-from __future__ import annotations
-
 import argparse
 import ctypes
 import math

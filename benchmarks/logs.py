@@ -3,8 +3,6 @@
 Prints CPU time and the growth of resident memory for each size, measured in a fresh process.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

@@ -4,8 +4,6 @@ Each is a library protocol with its default parameters and one rule misread or f
 own variants. ``climbing.py`` checks that plain ``everyway check`` finds each.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import ClassVar
 

@@ -5,8 +5,6 @@ and applies each mutant to a temporary copy of the checkout. Only the quick test
 may still fail another test: try that with ``--only NUMBER --tests PATH``.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import contextlib

@@ -21,8 +21,6 @@ of which the first two are quickly checked with
     everyway check benchmarks/paxos.py:Paxos --proposers 2
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import Any, ClassVar

@@ -5,8 +5,6 @@
 Most of these bugs need larger parameters than the defaults. The exit code is 1 if more than one is missed.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 import tempfile

@@ -8,8 +8,6 @@ compare explicit-state search with a solver.
     everyway check benchmarks/ring.py:Ring --stations 8
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 

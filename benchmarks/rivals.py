@@ -3,8 +3,6 @@
 SPIN compiles a checker for the model, which is not timed. All figures are those that this checker reports.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Compares the speed and memory of everyway and SPIN on the same state spaces; ``README.md`` has the method."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

@@ -6,8 +6,6 @@ It fails unless every verdict is the one that the design's docstring derives. It
 too, so their Python can run it for comparison.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections.abc import Mapping

@@ -11,8 +11,6 @@ With ``--delays`` it times 24 whole checks with instant messages and with a dela
 deadlines of twelve designs, without faults and with one. It fails unless each is decided.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ Unlike the library's models, they are checked for purity, get the full audit, an
 number of states that they have.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from itertools import combinations
 from typing import Any

@@ -8,8 +8,6 @@ that; ``Diskless`` is the published protocol.
 A prepare message carries the primary's whole log, which takes the place of state transfer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Any, ClassVar

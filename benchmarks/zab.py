@@ -4,8 +4,6 @@ After Junqueira, Reed & Serafini, "Zab: high-performance broadcast for primary-b
 may become a prospective leader, which stands for the election.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import frozen

@@ -9,8 +9,6 @@ Run ``python docs/generate.py TARGET...``; without a target it makes all but ``s
 - ``site``: the documentation as a web site, in ``build/site``.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Assembles the Python file that a reader has after following a page of the manual."""
 
-from __future__ import annotations
-
 import re
 
 _LISTING = re.compile(r"^```(python|diff)\n(.*?)^```$", re.S | re.M)

@@ -1,7 +1,5 @@
 """Draws the route of a check for ``design.md``. The stages come from the portfolio itself."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import graphviz

@@ -1,7 +1,5 @@
 """Generates ``reference/state-counts.csv``: the size of each model of the library, and of each variant."""
 
-from __future__ import annotations
-
 import csv
 import sys
 from collections.abc import Container

@@ -1,7 +1,5 @@
 """Markdown tables for the generated pages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 

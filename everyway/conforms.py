@@ -20,8 +20,6 @@ Two methods are optional:
 A method may omit trailing parameters, and may be ``async``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ dataclasses. Strings that are equal by chance are renamed too, which is harmless
 states.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import hashlib
 import inspect

@@ -12,8 +12,6 @@ engine is tested against the result.
 (8, [None, 'add', 'double', 'add'])
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence

@@ -4,8 +4,6 @@
 itself.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator
 from types import FunctionType

@@ -5,8 +5,6 @@ given or computed. So ``Model.__new__`` records them. Every other size is constr
 that the caller would get by changing the argument.
 """
 
-from __future__ import annotations
-
 import copy
 import weakref
 from collections.abc import Collection, Iterator, Mapping, MappingView, Sequence

@@ -1,7 +1,5 @@
 """Fault assumptions: the faults that a protocol, or one of its promises, is not designed to tolerate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 It consists of the model's own method ``within_boundary``, and of the check's ``Bound`` (``semantics/bound.py``).
 """
 
-from __future__ import annotations
-
 import copy
 import weakref
 from collections.abc import Callable

@@ -5,8 +5,6 @@ may start at any time in between, so the remaining times form a *zone*: a set of
 (Dill, "Timing assumptions and verification of finite-state concurrent systems", 1989).
 """
 
-from __future__ import annotations
-
 import math
 from enum import Enum
 from fractions import Fraction

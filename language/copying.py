@@ -8,8 +8,6 @@ A default that is computed from other fields has two meanings. In a node it is o
 ``arguments.with_parameters`` applies it again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from typing import Any

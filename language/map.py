@@ -1,7 +1,5 @@
 """An immutable, hashable replacement for ``dict`` that can be part of a state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """Messages, and envelopes with their sender and receiver."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from enum import Enum
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Observers: automata that watch a run and record history for properties."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import evolve, fields, frozen

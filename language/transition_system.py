@@ -4,8 +4,6 @@ A plain system needs only ``initial`` and ``steps``, and its actions may be any 
 defaults for everything else; ``is_fault`` and ``is_repair`` in ``action.py`` do so for actions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any, Protocol

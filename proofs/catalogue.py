@@ -4,8 +4,6 @@ A theorem of kind "induction" is a ``Theory``. Any other kind names the command 
 have its own options: ``everyway prove cap --nodes 3`` runs ``everyway prove-cap --nodes 3``.
 """
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Mapping
 from typing import Any

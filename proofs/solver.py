@@ -1,7 +1,5 @@
 """Creates every z3 solver, with a fixed seed, and runs its queries so that Ctrl-C interrupts them."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ Each value of the final state is reset in turn to the values that it had earlier
 the step that wrote the value is a but-for cause (Halpern & Pearl, "Causes and explanations", 2005).
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Finds the step of a run that a related protocol would not take, such as the base of a variant or a copy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any

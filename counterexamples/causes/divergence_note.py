@@ -1,7 +1,5 @@
 """Words what the base protocol of a variant does instead of a step. A clause is empty if that is not known."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ A goal that is true for a moment does not satisfy ``eventually_always`` or ``alw
 goal of a temporal property only if a fair run from there satisfies the whole formula.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Hashable, Sequence
 from functools import cache

@@ -9,8 +9,6 @@ A field is guilty if it passes one of two experiments on the last state:
 The altered states may be unreachable, so the model need not cope with them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Only lost updates and overtaken messages are tested. In a shortest run, swapping
 often avoids the violation merely by derailing the run.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ two steps in a race (``races.py``). Safety and liveness differ only in how the o
 (``goals.py``).
 """
 
-from __future__ import annotations
-
 from everyway.counterexamples.trace import RootCause
 
 from .faults import early_timeout, needed_faults

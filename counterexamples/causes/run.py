@@ -1,7 +1,5 @@
 """A counterexample under examination: its steps, its data flow, and the experiments on it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from functools import cached_property
 from typing import Any

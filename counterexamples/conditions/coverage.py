@@ -1,7 +1,5 @@
 """Line coverage: finds the lines of a user's model that would build a step, but that a search never ran."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from contextlib import suppress

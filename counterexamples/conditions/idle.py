@@ -1,7 +1,5 @@
 """Finds the conditions that keep a handler or an action from ever doing anything. No step can show these."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterable
 

@@ -3,8 +3,6 @@
 Code that only describes a violation never runs in a correct design, so it is left out.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 

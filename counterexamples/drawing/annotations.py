@@ -1,7 +1,5 @@
 """What pictures say about a run: a note at each tested cause and at the breaking step, and how the run ends."""
 
-from __future__ import annotations
-
 from everyway.counterexamples.explaining.headline import describe_round
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import RootCause, Trace

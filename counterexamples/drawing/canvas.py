@@ -1,7 +1,5 @@
 """Builds SVG documents. Symbols are drawn as paths, because many fonts lack those characters."""
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Sequence

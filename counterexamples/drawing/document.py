@@ -1,7 +1,5 @@
 """The HTML skeleton of every page, and the plain style of the claims page."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from .canvas import escaped

@@ -1,7 +1,5 @@
 """The text around a picture: the headline and the promise above it, and the conclusion and the scope below."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from attrs import frozen

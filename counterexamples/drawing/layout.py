@@ -8,8 +8,6 @@ A *chip* is the box that shows a node's new state label. Sizes are in pixels. ``
 JavaScript, because the reader of the run page can choose other runs.
 """
 
-from __future__ import annotations
-
 import itertools
 import re
 from bisect import bisect_right

@@ -4,8 +4,6 @@ It has the rows of the SVG picture. Mermaid's arrows are horizontal, so a messag
 arrives or is lost, and names the step that sent it unless that is the previous one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Rasterizes SVG with resvg and the bundled font."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Saves the picture of a trace in the format that the file's suffix selects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Draws the roles of a protocol side by side: a state machine for a role with phases, and a table for any other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """The state graph of one run: selects the fields and the states that matter, and folds the steps between them."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 Graphviz cannot align the fields of different nodes, and a chain needs no graph layout. Sizes are in pixels.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Draws a trace as a space-time diagram in SVG, with time running downwards."""
 
-from __future__ import annotations
-
 import itertools
 import math
 

@@ -4,8 +4,6 @@ Red is reserved for faults and violations. The tones of states are based on Okab
 under deuteranopia and protanopia. Text on them has a contrast ratio of at least 4.5.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Literal

@@ -1,7 +1,5 @@
 """The horizontal rules that mark where time advances in a picture of a timed run."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Draws operations as intervals on a time axis, one per row, as text or as SVG."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from attrs import frozen

@@ -1,7 +1,5 @@
 """``Explanation``: why a run violates its property, as shown in the terminal, pytest, JSON and the run page."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from attrs import evolve, frozen

@@ -1,7 +1,5 @@
 """The text around a diagram: the headline, the property, and the conditions of the check."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Names the choices and detectors that a timed run puts off, throughout its loop or until a deadline has passed."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Hashable, Iterator
 from contextlib import suppress

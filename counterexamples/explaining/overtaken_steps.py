@@ -4,8 +4,6 @@ Each candidate is tested. The run is repeated with that step put first, and the 
 then kept. That says nothing about other runs, so the sentences speak of this one.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 ``template.html``, ``style.css``, the scripts and the data are combined into one file. Colours come from ``theme.py``.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -3,8 +3,6 @@
 A state refers to local states, messages and actions by index, so that shared values are stored once.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Sequence

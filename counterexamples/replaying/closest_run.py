@@ -3,8 +3,6 @@
 Every run misses the goal, so any of them is a true example. This module chooses an instructive one from a sample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from functools import cache, partial
 

@@ -1,7 +1,5 @@
 """Builds the trace of a run that has stalled. It ends with one round if there is one, and claims no violation."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 from attrs import evolve

@@ -1,7 +1,5 @@
 """Confirms a violation of ``recoverable`` under time bounds, on the reference semantics with integer clocks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 

@@ -4,8 +4,6 @@ A guard is the reason that the model gives with ``Step.because``, else condition
 A condition is shown only if it held in every step that the transition stands for.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Sequence

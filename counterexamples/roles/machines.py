@@ -1,7 +1,5 @@
 """Merges the steps of a system's nodes into one state machine for each role."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Chooses the fields whose values are the states of a role's machine, and names those states."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Collection, Iterable, Sequence

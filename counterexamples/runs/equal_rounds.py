@@ -1,7 +1,5 @@
 """Finds the steps of a timed run that only repeat those before them, as the rounds of a heartbeat do."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 from everyway.counterexamples.trace import Trace

@@ -5,8 +5,6 @@ side down the page. Here steps are moved until the sum of those waits has a loca
 its own steps, except where it only collects messages. A step that concerns more than one node keeps its place.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from everyway.counterexamples.trace import Kind, TraceStep

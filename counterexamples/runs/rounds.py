@@ -1,7 +1,5 @@
 """Describes the round of a stalled run: steps that repeat as a loop does, except that some counter rises."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence, Sized
 from itertools import pairwise
 from typing import Any

@@ -1,7 +1,5 @@
 """The messages that belong to the story of a run because they arrive late, or never."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 

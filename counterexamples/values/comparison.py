@@ -4,8 +4,6 @@ The predicate is called once more, the expression that it returned is taken apar
 again. Predicates are pure, so this is safe.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Formats the expressions of a predicate and their values, short enough for a headline."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Hashable, Mapping, MappingView, Sequence

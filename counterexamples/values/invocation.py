@@ -1,7 +1,5 @@
 """Calls a predicate under a trace function, to learn its variables, the lines that it ran and its database queries."""
 
-from __future__ import annotations
-
 import ast
 import sys
 import traceback

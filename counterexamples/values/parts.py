@@ -1,7 +1,5 @@
 """Splits a state of any type into named components."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

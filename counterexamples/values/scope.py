@@ -1,7 +1,5 @@
 """The variables of a predicate, and the values that its expressions would have in other states of a run."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

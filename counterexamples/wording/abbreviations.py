@@ -1,7 +1,5 @@
 """Shortens the labels of calls with long arguments to the arguments in which they differ."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Any

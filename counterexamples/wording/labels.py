@@ -3,8 +3,6 @@
 ``str`` of a message, a node or an action is part of stored schedules and JSON reports, and so cannot serve for this.
 """
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections.abc import Collection, Iterator, Mapping

@@ -4,8 +4,6 @@ Pictures ask for Helvetica. A Linux machine without it substitutes DejaVu Sans, 
 ignores the ``textLength`` that would narrow it. So layouts leave room for both fonts.
 """
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The goal that a counterexample to liveness misses, and the words for what never happens."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 from typing import Any

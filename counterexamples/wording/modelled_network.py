@@ -1,7 +1,5 @@
 """Presents a node that models the network (``Node._network_sides``) like the built-in partitions."""
 
-from __future__ import annotations
-
 from attrs import evolve
 
 from everyway.counterexamples.trace import Trace, TraceStep

@@ -1,7 +1,5 @@
 """Writes a ``Check`` as the arguments of a command. ``tests/api/test_arguments.py`` parses them back."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from decimal import Decimal
 from enum import Enum

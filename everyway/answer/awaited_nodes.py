@@ -1,7 +1,5 @@
 """The crashed nodes for which a run without progress waits. Only for these is it sensible to assume a restart."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import cast
 

@@ -1,7 +1,5 @@
 """Runs the searches that follow a verdict, to explain it or to test advice. None of them can change the verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

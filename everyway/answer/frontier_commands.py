@@ -1,7 +1,5 @@
 """The commands that the report of an automatic search suggests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any

@@ -7,8 +7,6 @@ That covers each value in it, and rejects one that only avoids a coincidence. Th
 first value that has a side effect.
 """
 
-from __future__ import annotations
-
 import gc
 import math
 from bisect import bisect_left

@@ -1,7 +1,5 @@
 """Says what a single check has found with fair restarts and heals, and how to ask for that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from everyway.answer.arguments import format_budget, format_fairness, system_settings

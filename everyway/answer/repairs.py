@@ -1,7 +1,5 @@
 """The second answer of a single check: whether a liveness promise holds if nodes restart and partitions heal."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The search behind a role diagram: the states and steps that each role reaches."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 

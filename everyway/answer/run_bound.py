@@ -1,7 +1,5 @@
 """The bound within which a check finds a run again, and ends on a fixed design."""
 
-from __future__ import annotations
-
 from everyway.explorer import Check, Verdict
 from everyway.explorer.growth.probe import MAX_SECONDS, probe_growth
 from everyway.language.boundary import parts_of

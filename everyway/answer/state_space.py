@@ -1,7 +1,5 @@
 """The whole state space of a small model as a graph, enumerated with the reference semantics and no reductions."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Collection, Iterator, Sequence
 from enum import Enum

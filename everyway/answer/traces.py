@@ -1,7 +1,5 @@
 """Turns a verdict into its trace, for single checks and for the automatic search."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -3,8 +3,6 @@
 Stored schedules contain that text. When you reword a step or a message in ``models/``, add its former text here.
 """
 
-from __future__ import annotations
-
 import re
 
 from everyway.language import System

@@ -1,7 +1,5 @@
 """``everyway.role_diagram``: the state machine of each role, derived from a search."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, Unpack
 

@@ -5,8 +5,6 @@ violations fill the verdicts that the search has left undecided. A failure withi
 own (``growth_trial.py``).
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Collection, Mapping

@@ -7,8 +7,6 @@
 ``commands/`` has the commands ``claims`` and ``exercises``. ``docs/reference/claims.md`` is generated from here.
 """
 
-from __future__ import annotations
-
 from everyway.claims import (
     basics,
     cap_and_base,

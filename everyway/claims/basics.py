@@ -1,7 +1,5 @@
 """Claims about leaders and workers, decentralised elections, split brain, and clusters."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping

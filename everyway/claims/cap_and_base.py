@@ -1,7 +1,5 @@
 """Claims about the CAP theorem and BASE."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The data types of a claim: a statement, the cases that decide it, and the expected result of each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import Enum
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs the cases of claims and compares each result with the expected one."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future

@@ -5,8 +5,6 @@ is the gap to fill in. The student does not get the part below ``# For the judge
 must hold, a hint for each promise, and the lesson.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping
 from functools import cached_property

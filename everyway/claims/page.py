@@ -1,7 +1,5 @@
 """Renders judged claims as a self-contained HTML page, and as JSON."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Claims about Paxos."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from everyway.invariants import always, broken, eventually, every_step, implements, possible

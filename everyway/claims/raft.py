@@ -1,7 +1,5 @@
 """Claims about Raft."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from fractions import Fraction
 from math import floor

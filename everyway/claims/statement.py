@@ -1,7 +1,5 @@
 """Formats the result of a case as a sentence, such as "2PC keeps agreement under 1 crash"."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

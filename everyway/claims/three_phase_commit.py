@@ -1,7 +1,5 @@
 """Claims about three-phase commit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import product
 from typing import Any

@@ -1,7 +1,5 @@
 """Claims about distributed transactions and the transactional outbox (local message table)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from everyway.invariants.atomic_commit import agreement

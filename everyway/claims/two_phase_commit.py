@@ -1,7 +1,5 @@
 """Claims about two-phase commit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from fractions import Fraction
 from itertools import permutations, product

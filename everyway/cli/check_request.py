@@ -1,7 +1,5 @@
 """What ``everyway check`` hands to a single check or to the automatic search."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

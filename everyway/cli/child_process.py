@@ -1,7 +1,5 @@
 """Runs an everyway command in a child process with a time limit, and leaves none of its processes behind."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

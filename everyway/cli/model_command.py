@@ -3,8 +3,6 @@
 If a parameter has the name of one of the command's own options, the option wins, and ``--param`` sets the parameter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 The tables in this module are the only way in which the command line reaches the parts outside the core.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Annotated, Any
 

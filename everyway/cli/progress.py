@@ -3,8 +3,6 @@
 The spinner has a thread, so a command that forks workers uses ``frontier_progress.py`` instead.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

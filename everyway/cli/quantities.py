@@ -4,8 +4,6 @@ An option declared as ``int`` is a count. One declared as ``float`` is a duratio
 passes their text through, so that errors are reported like all others, also as JSON.
 """
 
-from __future__ import annotations
-
 import copy
 import inspect
 from collections.abc import Callable

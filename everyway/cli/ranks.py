@@ -1,7 +1,5 @@
 """Runs ``everyway check`` as an MPI program."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

@@ -4,8 +4,6 @@ It listens on loopback and requires a token, because a page of another site can 
 header is checked against DNS rebinding.
 """
 
-from __future__ import annotations
-
 import queue
 import secrets
 import socket

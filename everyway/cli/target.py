@@ -1,7 +1,5 @@
 """Recognises the model argument among the words of a command. ``explorer/resolvers/targets.py`` resolves it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from everyway.explorer.resolvers.library_copies import edited_namesakes

@@ -1,7 +1,5 @@
 """Terminal output: wrapped text and JSON, with control characters escaped."""
 
-from __future__ import annotations
-
 import errno
 import io
 import json

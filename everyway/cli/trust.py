@@ -4,8 +4,6 @@ A file that it names is run, read or written only if the user also names it, or 
 select only a library model, shipped promises and the options of its check.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """What a step of production code shows in diagrams: the task that ran and its line, or the data that changed."""
 
-from __future__ import annotations
-
 import linecache
 import os
 from collections import Counter

@@ -1,7 +1,5 @@
 """Nondeterministic choices inside code, which is run once for each combination of results."""
 
-from __future__ import annotations
-
 import random
 import threading
 from collections.abc import Callable, Iterator

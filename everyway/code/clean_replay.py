@@ -5,8 +5,6 @@ runs any code. Afterwards a sample of the histories is replayed, each in a fresh
 same effects as in the search. A replay that cannot be done is reported as an assumption of the verdict.
 """
 
-from __future__ import annotations
-
 import atexit
 import io
 import os

@@ -1,7 +1,5 @@
 """Records which behaviour of a process a search has covered, and derives findings from it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

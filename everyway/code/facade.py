@@ -5,8 +5,6 @@ observers and tests get the same node objects as the engines, by many routes. So
 once a system has given it a name, its members are visible only to everyway, and any other code gets ``_read``.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import cache
 from types import FrameType

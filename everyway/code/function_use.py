@@ -1,7 +1,5 @@
 """Records how the functions of a process have ended, and reports those that never ran, ended or returned."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

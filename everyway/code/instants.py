@@ -5,8 +5,6 @@ symbol. Adding a delay gives a deadline, and comparing the two says whether the 
 use is refused.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from typing import Any, NoReturn

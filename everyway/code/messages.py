@@ -1,7 +1,5 @@
 """The messages of a call to production code: the request, and its result or exception."""
 
-from __future__ import annotations
-
 import copyreg
 import dataclasses
 import inspect

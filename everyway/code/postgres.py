@@ -1,7 +1,5 @@
 """PostgreSQL as a node: a real server runs the adapter in a scratch database, once for each state and call."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path

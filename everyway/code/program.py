@@ -1,7 +1,5 @@
 """The program that a process runs, and the events that make up its history."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Mapping
 from functools import cached_property, lru_cache

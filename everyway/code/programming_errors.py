@@ -1,7 +1,5 @@
 """Programming errors: exceptions that indicate a bug in the code rather than a failed operation."""
 
-from __future__ import annotations
-
 import ast
 import re
 import traceback

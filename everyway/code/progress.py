@@ -1,7 +1,5 @@
 """The state of a process between two steps, and how a history is replayed to obtain it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The implicit property, included in every check, that production code raises no programming errors."""
 
-from __future__ import annotations
-
 from typing import Any, Self
 
 from everyway.invariants.machinery.property import Broken, Property, broken, every_step

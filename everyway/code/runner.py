@@ -1,7 +1,5 @@
 """The transition function of a process: the possible steps after an event, with states identified by snapshots."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Services: plain objects whose methods answer atomically, such as the fakes of unit tests."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import inspect

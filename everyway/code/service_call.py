@@ -1,7 +1,5 @@
 """Runs a method of a service's object to its end, and reports where the real method would not be atomic."""
 
-from __future__ import annotations
-
 import asyncio
 import dis
 import inspect

@@ -3,8 +3,6 @@
 This decides, for example, in which order a ``TaskGroup`` cancels its tasks.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import sys

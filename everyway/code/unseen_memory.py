@@ -4,8 +4,6 @@ A process's memory is restored after each run, and a service works on copies. So
 in every state, and the promise cannot fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from types import FunctionType
 from typing import Any

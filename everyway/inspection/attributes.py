@@ -1,7 +1,5 @@
 """Inspects where an object keeps its state: in attributes, which Python can read, or in the fields of a C type."""
 
-from __future__ import annotations
-
 import ctypes
 import dataclasses
 import datetime

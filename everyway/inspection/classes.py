@@ -1,7 +1,5 @@
 """Finds the subclasses of a class."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from typing import Any

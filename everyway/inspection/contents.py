@@ -1,7 +1,5 @@
 """Lists the objects that an object contains, and takes snapshots to detect in-place changes."""
 
-from __future__ import annotations
-
 import functools
 import operator
 import random

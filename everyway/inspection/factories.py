@@ -1,7 +1,5 @@
 """Default factories of attrs classes and dataclasses, which a generated ``__init__`` calls."""
 
-from __future__ import annotations
-
 import dataclasses
 import inspect
 from typing import Any

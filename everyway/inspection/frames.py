@@ -7,8 +7,6 @@ So the frame is also read as memory. It is embedded in the coroutine, and no poi
 layout cannot crash the interpreter. The memory must hold exactly the objects that the garbage collector lists.
 """
 
-from __future__ import annotations
-
 import ctypes
 import gc
 from collections.abc import Iterator

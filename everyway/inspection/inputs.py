@@ -1,7 +1,5 @@
 """Records the files and environment variables that a model's code reads, so that a later change is noticed."""
 
-from __future__ import annotations
-
 import glob
 import hashlib
 import io

@@ -3,8 +3,6 @@
 A module that stores such a function during the block keeps the wrapper, which then behaves like the function.
 """
 
-from __future__ import annotations
-
 import pkgutil
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping

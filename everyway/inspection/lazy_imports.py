@@ -1,7 +1,5 @@
 """Lazy imports (PEP 810): a global variable may hold a placeholder until its first use."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from types import LazyImportType

@@ -3,8 +3,6 @@
 Unlike a snapshot of ``contents.py``, this runs none of the user's code, and can name what has changed.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Container, Iterable, Mapping
 from functools import cached_property

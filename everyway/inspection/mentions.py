@@ -1,7 +1,5 @@
 """Finds out whether the user's files mention a name, so that its definition does not count as unused."""
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

@@ -4,8 +4,6 @@ attrs drops such a member without an error, or takes it for the field's default.
 that the user did not write.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Collection, Iterator, Mapping
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Finds the line of the user's code that is responsible for an error or a call."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import wraps

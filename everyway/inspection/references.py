@@ -1,7 +1,5 @@
 """Finds what a function refers to: names in its bytecode, globals, module attributes, its closure and its defaults."""
 
-from __future__ import annotations
-
 import ast
 import dis
 import importlib

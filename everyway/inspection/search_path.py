@@ -1,7 +1,5 @@
 """Arranges ``sys.path`` for the import of a model, and finds the file that a module name stands for."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Records the settings that a module reads during its import: its inputs, and the variables of other modules."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Container, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Rewrites unpacking in comprehensions (PEP 798) as a further loop, so that no analysis needs a case for it."""
 
-from __future__ import annotations
-
 import ast
 
 

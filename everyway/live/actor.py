@@ -1,7 +1,5 @@
 """An actor within one schedule."""
 
-from __future__ import annotations
-
 import itertools
 import zlib
 from collections.abc import Callable

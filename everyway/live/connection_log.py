@@ -4,8 +4,6 @@ A connection pool that the test has used is part of every actor's memory. Each o
 the proxy, which brings a new session into the same state. This works for any driver.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 import struct

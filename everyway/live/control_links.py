@@ -1,7 +1,5 @@
 """The links on which an actor talks to the scheduler itself: how it ended, ``live.record``, and file locks."""
 
-from __future__ import annotations
-
 import os
 from collections import defaultdict
 from collections.abc import Callable, Iterable

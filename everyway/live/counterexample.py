@@ -1,7 +1,5 @@
 """Turns a failing schedule into the ``Trace`` that diagrams are drawn from."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Collects the ways in which the actors of a search have differed from real processes, and what they have relied on."""
 
-from __future__ import annotations
-
 import mmap
 from collections.abc import Iterable
 from enum import IntEnum, auto

@@ -1,7 +1,5 @@
 """The conditions that end a schedule early. Outside the audit, none of them can lead to the verdict "holds"."""
 
-from __future__ import annotations
-
 from everyway.language import UsageError
 
 

@@ -1,7 +1,5 @@
 """What is kept of a schedule for the reader: its steps with their values, and how it failed."""
 
-from __future__ import annotations
-
 import itertools
 import json
 

@@ -1,7 +1,5 @@
 """The state of one schedule while it runs: the actors, their connections, and the virtual clock."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import zlib

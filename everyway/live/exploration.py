@@ -1,7 +1,5 @@
 """Drives the search: hands branches to workers until one fails, none is left, or a limit is reached."""
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence

@@ -4,8 +4,6 @@ The kernel still holds the locks. It releases them without notice, as when a fil
 actor that has asked for one conflict with those of the others that have.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

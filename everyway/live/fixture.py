@@ -1,7 +1,5 @@
 """The object behind the pytest fixture ``live``."""
 
-from __future__ import annotations
-
 import os
 import reprlib
 import socket

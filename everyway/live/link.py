@@ -1,7 +1,5 @@
 """A link is the proxy's side of one connection of an actor. It turns requests into steps."""
 
-from __future__ import annotations
-
 import zlib
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Formats a failing schedule for the terminal: first its conflict, then its steps."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Explains what the shim has refused."""
 
-from __future__ import annotations
-
 import textwrap
 
 from .shim import Page, Refusal, Role

@@ -1,7 +1,5 @@
 """What the check can learn about a schedule, besides the content of the servers."""
 
-from __future__ import annotations
-
 import pickle
 from typing import Any, NoReturn
 

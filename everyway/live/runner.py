@@ -1,7 +1,5 @@
 """Owns what the schedules of one search share: the fork server, the servers and the cache of reactions."""
 
-from __future__ import annotations
-
 import os
 import select
 import shutil

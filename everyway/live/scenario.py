@@ -1,7 +1,5 @@
 """What is explored: the actors, the check, the fault budgets and the limits."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import re

@@ -1,7 +1,5 @@
 """Runs one schedule: offers the possible steps and faults to a policy, takes its choices, and judges the end."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections import Counter, deque

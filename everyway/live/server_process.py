@@ -1,7 +1,5 @@
 """Runs a server on the virtual clock."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Sequence

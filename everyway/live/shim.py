@@ -1,7 +1,5 @@
 """Loads ``shim.c``, and maps the page of shared memory through which the scheduler controls it."""
 
-from __future__ import annotations
-
 import ctypes
 import mmap
 import platform

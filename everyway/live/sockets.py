@@ -1,7 +1,5 @@
 """Blocking connections from the scheduler to its servers."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from pathlib import Path

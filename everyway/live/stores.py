@@ -1,7 +1,5 @@
 """The set of servers on which one worker runs its schedules, each reset to the starting data before a schedule."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path

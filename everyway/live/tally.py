@@ -1,7 +1,5 @@
 """Adds up what the schedules of a search did."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from .postgres.row_order import LockingStatement, describe_deadlock_risk

@@ -1,7 +1,5 @@
 """Formats the bytes of requests and answers for traces."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterable
 

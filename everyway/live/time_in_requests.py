@@ -1,7 +1,5 @@
 """Recognises the usual forms of the time in a request, without running anything again."""
 
-from __future__ import annotations
-
 import re
 import time
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """What a search keeps fixed although it differs between real runs. The audit and saved schedules can change it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from enum import StrEnum

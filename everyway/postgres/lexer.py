@@ -1,7 +1,5 @@
 """Lexical analysis of PostgreSQL's SQL: splits scripts into statements, and finds what reads the clock."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Finds PostgreSQL's programs, and runs them as a user that they accept."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -6,8 +6,6 @@ allows. So a few tests cover every step that the node takes within the bounds. A
 allows each of its reactions (Tretmans, "Test generation with inputs, outputs and repetitive quiescence", 1996).
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

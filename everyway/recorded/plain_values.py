@@ -1,7 +1,5 @@
 """Converts a model's values to JSON data."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum
 from typing import Any

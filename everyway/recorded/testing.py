@@ -1,7 +1,5 @@
 """The assertion that logs match a model. Import it from ``everyway.testing``."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

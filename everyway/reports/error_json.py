@@ -1,7 +1,5 @@
 """Errors as JSON, for programs that write models: a stable code, the location, the problem and the remedy."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

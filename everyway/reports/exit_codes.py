@@ -1,7 +1,5 @@
 """The exit codes of all commands."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 SUCCESS = 0

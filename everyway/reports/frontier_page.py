@@ -1,7 +1,5 @@
 """The HTML page of an automatic search: the terminal's table, above the run page of the leading run."""
 
-from __future__ import annotations
-
 import base64
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence

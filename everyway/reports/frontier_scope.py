@@ -3,8 +3,6 @@
 The default report has only what can hide a bug in this model. ``-v`` adds the rules that are the same for every model.
 """
 
-from __future__ import annotations
-
 import textwrap
 
 from everyway.answer.answer import answer_of

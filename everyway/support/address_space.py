@@ -6,8 +6,6 @@ So work stops while some address space is left (``explorer/control/memory.py``),
 started only if it fits. Without a limit, nothing is measured.
 """
 
-from __future__ import annotations
-
 import errno
 import gc
 import math

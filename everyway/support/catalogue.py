@@ -1,7 +1,5 @@
 """The library's models, indexed by their command-line names."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Mapping
 from typing import Any

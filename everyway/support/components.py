@@ -1,7 +1,5 @@
 """Reachability and strongly connected components (SCCs) in a directed graph."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ A run must be replayed even if no time is left, so this work cannot be aborted f
 a limit on its work, and treats ``must_end_early`` like that limit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """The errors that everyway reports to users."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Iterable
 from typing import NamedTuple, Self

@@ -4,8 +4,6 @@ Reports are written with Unicode symbols, and the console calls ``for_encoding``
 can be longer than its symbol, so code that wraps or aligns text calls that function before it measures.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import cache
 

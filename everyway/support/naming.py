@@ -1,7 +1,5 @@
 """Formats names and values for reports, and defines a deterministic order of values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from enum import Enum, Flag

@@ -1,7 +1,5 @@
 """Numbers for values, so that arrays and compiled code can refer to them."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 

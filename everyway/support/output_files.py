@@ -4,8 +4,6 @@ A file is replaced atomically, so after an error or a kill it has either its old
 replaced only if everyway wrote it and nobody has edited it since, which a checksum in its first line shows.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

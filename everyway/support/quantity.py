@@ -4,8 +4,6 @@ Each parser takes the name of the option or argument for its error messages. Num
 function can pass an argument to the parser whether or not it is text.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Output through a test runner. It bypasses the log, which the project under test may have switched off."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 printers: list[Callable[[str], None]] = []

@@ -1,7 +1,5 @@
 """Commands as text that the user can paste into a shell."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

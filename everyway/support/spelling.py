@@ -1,7 +1,5 @@
 """Matches the names and file endings that users type, in any of their spellings."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar

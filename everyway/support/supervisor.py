@@ -1,7 +1,5 @@
 """Runs a server in a private folder, and removes both when this process ends, however it ends."""
 
-from __future__ import annotations
-
 import os
 import select
 import subprocess

@@ -1,7 +1,5 @@
 """Splits text into numbers with units, and converts units of time to seconds."""
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 

@@ -5,8 +5,6 @@ give it 2**n values, and a growing queue has a new one in nearly every state. Ea
 to its messages: little if the kernel computes its steps (``links/operations.py``), and much if Python does.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from weakref import WeakKeyDictionary

@@ -4,8 +4,6 @@ A proof must not be easier to get for a mistaken model than a check is. So small
 check does. Their verdicts are not used.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from attrs import evolve

@@ -1,7 +1,5 @@
 """Unconfirmed violations: results that may exist only because a copy of a message was withheld."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Callable, Hashable

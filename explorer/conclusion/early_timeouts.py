@@ -5,8 +5,6 @@ has under any rule for late ones. So a safety promise that holds within the boun
 A violation under early timeouts says nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from attrs import evolve

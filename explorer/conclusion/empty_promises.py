@@ -4,8 +4,6 @@ A promise is empty if nothing that it reads ever changes, and raising a size to 
 cleared by a few random steps. The others need a search at both sizes, and one that fails or is cut short clears none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any
 

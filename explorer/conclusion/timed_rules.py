@@ -1,7 +1,5 @@
 """The assumptions of a pass whose timers state their durations with ``after=``."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from everyway.explorer.check import Check

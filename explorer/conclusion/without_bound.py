@@ -1,7 +1,5 @@
 """Looks for a violation beyond a bound that the user has given. A short search can only withhold a pass."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from attrs import evolve

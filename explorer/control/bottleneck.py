@@ -4,8 +4,6 @@ The table engine calls the model for each value of a part, and looks up everythi
 nearly as many values as there are states.
 """
 
-from __future__ import annotations
-
 from attrs import frozen
 
 MIN_VALUES = 1_000

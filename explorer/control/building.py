@@ -1,7 +1,5 @@
 """Applies the limits of a check to building its model and its system, before any search exists."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable

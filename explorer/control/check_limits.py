@@ -4,8 +4,6 @@ Probes, audits, shrinking and explanations are started from many places, most of
 of a check declares them with ``CheckLimits.applied``. ``MemoryBudget``, ``TimeLimit`` and ``try_until`` read them.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from contextlib import contextmanager

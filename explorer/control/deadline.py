@@ -4,8 +4,6 @@
 stopping points, such as replaying, explaining and drawing. Whatever the aborted work was building must be discarded.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time

@@ -9,8 +9,6 @@ swallow it. So a signal is also recorded here, and every search asks ``is_interr
 - Assertions are decorated with ``stops_test_run``, which also replaces a failure with ``KeyboardInterrupt``.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import signal

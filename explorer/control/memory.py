@@ -1,7 +1,5 @@
 """Measures available and used memory, and enforces the memory limit of a search."""
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import itertools

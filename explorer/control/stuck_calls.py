@@ -1,7 +1,5 @@
 """Finds the function of a model that does not return, from samples of the stack."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from types import FrameType

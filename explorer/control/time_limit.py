@@ -5,8 +5,6 @@ So models are called inside ``with time_limit:``. Only within such a block may a
 by raising ``SearchAborted`` in the model's code.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time

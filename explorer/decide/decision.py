@@ -1,7 +1,5 @@
 """The result of one search of a check, with its audit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from attrs import evolve, frozen

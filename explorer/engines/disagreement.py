@@ -1,7 +1,5 @@
 """Explains why an engine and the reference semantics disagree about a property."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

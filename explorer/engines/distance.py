@@ -4,8 +4,6 @@ It is computed backwards from the violating states, over the explored graph. If 
 distance is ``NEVER`` (under the bounds of the check), or ``UNKNOWN`` if it can reach a state that was not expanded.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -3,8 +3,6 @@
 The workers must have everyway installed. The source of the model is sent with each task.
 """
 
-from __future__ import annotations
-
 import importlib
 import pickle
 import sys

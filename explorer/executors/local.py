@@ -1,7 +1,5 @@
 """Local worker processes, forked from this one so that they inherit the imported model."""
 
-from __future__ import annotations
-
 import ctypes
 import io
 import math

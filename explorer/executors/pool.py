@@ -1,7 +1,5 @@
 """Runs independent tasks in this process, in local workers (``local.py``) or on a cluster (``cluster.py``)."""
 
-from __future__ import annotations
-
 import math
 import pickle
 import time

@@ -1,7 +1,5 @@
 """Records the numbers that a model's code computes or compares, such as the value of ``PAGES * ROWS``."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Doubles a bound, so that the runs which have left it can be followed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Growth: finds the part of the state that keeps taking new values when a search does not terminate."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections import defaultdict

@@ -10,8 +10,6 @@ and so may need a bound, in these cases:
 - The check has delays or checkpoints, or runs on MPI.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress

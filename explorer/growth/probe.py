@@ -7,8 +7,6 @@ other just in time, which random runs do not keep up. So a greedy search follows
 The result is a guess, as no run shows that there is no limit. It may choose a bound, which every verdict then states.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import math

@@ -4,8 +4,6 @@ A *retry* is a message that a node sends on its own initiative, after it has sen
 receiver. The result comes from random runs. It is a guess, and only ever narrows the scope that a report states.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable, Iterable, Iterator
 

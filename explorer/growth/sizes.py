@@ -1,7 +1,5 @@
 """Measures the parts of a state that a step may have raised, for the probe for growth."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sized
 from functools import cache
 from typing import Any

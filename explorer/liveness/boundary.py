@@ -4,8 +4,6 @@ A run that leaves the boundary counts as reaching every goal, because the model 
 every fair run leaves it, so any such promise would hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from attrs import evolve

@@ -1,7 +1,5 @@
 """The candidate graph: the part of the product that may contain accepting cycles."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Distinct values of integer arrays, many times faster than ``numpy.unique`` for small ranges."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

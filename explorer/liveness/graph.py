@@ -1,7 +1,5 @@
 """The state graph: the target and fairness class of every explored step."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Lassos: extracts a short counterexample from a fair component, as a stem and a fair accepting loop."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """The states of a pruned search in which a progress promise still waits for its goal."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """The product of the state graph and an automaton, explored breadth-first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Breadth-first search of a graph that is given as arrays of edges."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

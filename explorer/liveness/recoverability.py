@@ -3,8 +3,6 @@
 Backward reachability on the explored graph (Clarke, Emerson & Sistla 1986, section 3).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any, NamedTuple
 

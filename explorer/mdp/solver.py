@@ -6,8 +6,6 @@ policy is proper, meaning that it terminates with probability 1, and strict impr
 components, in which an adversary could loop forever, do no harm.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Probes for the attributes that an invariant module reads: one that is never set, or an output that never changes."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from attrs import evolve

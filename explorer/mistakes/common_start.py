@@ -1,7 +1,5 @@
 """Finds the periodic timers whose common start a pass under time bounds takes for granted."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from everyway.explorer.engine import Explored

@@ -1,7 +1,5 @@
 """Vacuity under faults: states what a promise that holds does not require under the faults of a check."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from everyway.invariants.machinery.needs import Excuse, needs_of

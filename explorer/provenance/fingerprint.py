@@ -4,8 +4,6 @@ A model may have read a file or the environment when it was imported, before any
 is then in a global, a closure, a default argument or a class attribute, where ``Constants`` finds it.
 """
 
-from __future__ import annotations
-
 import argparse
 import dataclasses
 import datetime

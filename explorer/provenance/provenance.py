@@ -5,8 +5,6 @@ a change is an error. A change in everyway's own source is not. In that case the
 current behaviour, and restarted if they differ.
 """
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import logging

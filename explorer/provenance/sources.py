@@ -1,7 +1,5 @@
 """Finds and digests the source files and installed packages that a model depends on."""
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import importlib.util

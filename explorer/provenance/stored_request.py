@@ -1,7 +1,5 @@
 """The command line that is stored with a search, and its translation from earlier releases into today's options."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from itertools import pairwise
 from typing import Any

@@ -3,8 +3,6 @@
 Before revision 7, late timeouts never fired together, which is now called staggered.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from typing import Any

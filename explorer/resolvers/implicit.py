@@ -3,8 +3,6 @@
 Nodes name them in ``Node._implicit_promises``. They are reported only when they are violated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 No declaration lists these, so they are looked up in the first states of the model.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice

@@ -7,8 +7,6 @@ import the copy, each of its classes exists twice, so even an exact copy changes
 Only copies are refused. A file that the user has written may import the library whatever else is in its folder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import lru_cache
 from pathlib import Path

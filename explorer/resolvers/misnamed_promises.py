@@ -1,7 +1,5 @@
 """Refuses a model that lists its promises under another name than ``promises``, so that none would be checked."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Iterable, Mapping

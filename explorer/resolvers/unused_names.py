@@ -1,7 +1,5 @@
 """Validates the names in a model's ``may_be_unused``."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Iterable, Iterator

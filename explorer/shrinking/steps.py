@@ -1,7 +1,5 @@
 """Deletes steps and faults from a counterexample, by delta debugging (Zeller & Hildebrandt, 2002)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations, groupby
 

@@ -1,7 +1,5 @@
 """Shrinks the counterexamples in the verdicts of a simulation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Decides whether a run violates a property, on the reference semantics."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any

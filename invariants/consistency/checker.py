@@ -1,7 +1,5 @@
 """Decides whether a recorded history is linearizable or sequentially consistent."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Hashable, Sequence

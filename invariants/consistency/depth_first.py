@@ -1,7 +1,5 @@
 """Memoised depth-first search for an order of operations (Lowe, "Testing for linearizability", CCPE 2017)."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Hashable, Iterator, Sequence

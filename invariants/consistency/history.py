@@ -1,7 +1,5 @@
 """Histories: the operations that clients invoked, with their results and times."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
 from typing import Any
 

@@ -9,8 +9,6 @@ order; the returning operation must have taken effect by then, possibly after ot
 - configurations that cannot explain the next read are dropped.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Sequential objects: the specifications that replicated objects are compared with."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Any, ClassVar, Protocol
 

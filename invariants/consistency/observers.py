@@ -10,8 +10,6 @@ You write a function that returns the operations that a step invokes and complet
                 yield Returned(event.node, event.after.result)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import lru_cache, reduce
 from itertools import count

@@ -1,7 +1,5 @@
 """Sequential consistency: any total order that respects each client's program order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from .depth_first import Taken

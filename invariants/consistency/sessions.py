@@ -9,8 +9,6 @@ A read of a value that is neither written nor ``initial`` violates every guarant
 key is the first unwritten one that is read.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import Any

@@ -4,8 +4,6 @@ A search applies the same few operations to the same few states over and over, s
 As an object may be nondeterministic, sets of states are tracked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Probes that show whether the consistency promises have seen any operation, and every replica."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
 from functools import cache
 from typing import Any

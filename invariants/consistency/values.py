@@ -1,7 +1,5 @@
 """Brings recorded calls and results into the form that the built-in objects use."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import evolve

@@ -1,7 +1,5 @@
 """The fields of a node from which an attribute is computed: whether it can change, and whether a crash can reset it."""
 
-from __future__ import annotations
-
 import inspect
 from typing import Any
 

@@ -5,8 +5,6 @@ logic" (PSTV 1995): an automaton state consists of the formulas that must hold n
 next state on. There is one acceptance set per "until".
 """
 
-from __future__ import annotations
-
 from attrs import frozen
 
 from .property import Property

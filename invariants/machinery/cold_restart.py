@@ -4,8 +4,6 @@ A promise of durability needs this for fields that it does not know. A stored nu
 again, or only a record for deduplication, and only the handlers show which.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 

@@ -4,8 +4,6 @@
 world. It is a conjunction of one formula for each node, which a check writes out once it knows the nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial, reduce
 from typing import Any

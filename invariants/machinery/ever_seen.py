@@ -1,7 +1,5 @@
 """``EverSeen``: the history variable of the invariant modules. Users import it from ``invariants.consistency``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 
 from attrs import evolve, field, frozen

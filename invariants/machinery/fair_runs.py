@@ -4,8 +4,6 @@ Every counterexample to a temporal property is checked here before it is shown, 
 list of (action, next state); ``loop`` is the position that the last state returns to.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Finds out which messages in flight the predicates of a check read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial

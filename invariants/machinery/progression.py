@@ -5,8 +5,6 @@ temporally extended goals", 1998). It is kept in disjunctive normal form without
 finitely many remaining formulas, however long the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from .property import Property

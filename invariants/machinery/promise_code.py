@@ -1,7 +1,5 @@
 """What the source of some promises mentions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from everyway.inspection.references import names_in

@@ -5,8 +5,6 @@ A predicate returns ``True`` or ``False``. Instead of ``False`` it may return th
 The predicate of ``always`` or ``every_step`` may instead consist of ``assert`` statements.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Callable

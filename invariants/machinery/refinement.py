@@ -5,8 +5,6 @@ Every initial state maps to an initial state of the specification, and every ste
 property of the specification.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 from typing import Any, Protocol
 

@@ -1,7 +1,5 @@
 """Refuses a promise that reads a field of one request, because it would see only the first worker of a process."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Sufficient conditions: a simple case in which an invariant holds, for invariants that the prover cannot read."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from functools import partial, wraps

@@ -4,8 +4,6 @@ The engines find traps backwards from the goal, on their own graph. This search 
 and shares nothing with them, as a replay does for a counterexample to an invariant.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator

@@ -1,7 +1,5 @@
 """Finds promises that a model's file defines but never uses, and that therefore are never checked."""
 
-from __future__ import annotations
-
 import symtable
 import sys
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ difference is that this one computes a value and discards it. Every evaluation i
 may be computed only in the few states that violate the invariant.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import inspect

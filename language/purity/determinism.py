@@ -10,8 +10,6 @@ changes:
 - a step that is made and dropped raises ``ModelError`` (``dropped_steps.py``).
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import datetime

@@ -7,8 +7,6 @@ A step is a value and has no effect until it is returned. Two checks find droppe
   finds the steps that helper functions return.
 """
 
-from __future__ import annotations
-
 import ast
 import itertools
 import linecache

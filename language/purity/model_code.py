@@ -7,8 +7,6 @@ Results of this code are cached, so they may depend on nothing but the arguments
   randomness (``determinism.py``).
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import sys

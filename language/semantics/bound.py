@@ -13,8 +13,6 @@ the check. It names parts, and limits the *size* of each:
 - ``messages``: the number of messages in flight on one link.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import math
 import re

@@ -1,7 +1,5 @@
 """Reads and validates what a protocol declares: its nodes, messages, observers, links and settings."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum

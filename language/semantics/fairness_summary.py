@@ -1,7 +1,5 @@
 """The fairness of a system as a report states it. Checkpoints and journals store ``describe_fairness`` instead."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import evolve

@@ -4,8 +4,6 @@ Each call of ``nodes()`` or ``observers()`` makes its lambdas anew, and function
 which builds a new system, would not recognise any state of the search.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from types import FunctionType, MethodType
 from typing import Any

@@ -1,7 +1,5 @@
 """One possible result of a handler call, in the form that the engines apply to a state."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from attrs import evolve, frozen

@@ -1,7 +1,5 @@
 """The faults that last forever in a run: a node that stays down, or a partition that never heals."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ It ignores the order of events and the fault budgets, so it needs few handler ca
 unreachable. The result is the same in every process.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Memoises the sending and the delivery of messages, which many worlds repeat on equal mailboxes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from everyway.language.message import Envelope, NodeId

@@ -6,8 +6,6 @@ each busy worker, and on a free one. Without ``workers``, a free worker starts b
 A link lists the requests that its callee is serving in the order of their workers (``Calls.at_work``).
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -6,8 +6,6 @@ The request of a call is withheld only if the user has set ``copies``. A retry t
 cause of bugs, and requests cannot pile up, because ``with_merged_requests`` limits the abandoned ones.
 """
 
-from __future__ import annotations
-
 from attrs import evolve
 
 from everyway.language.action import Action, Kind

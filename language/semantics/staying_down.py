@@ -5,8 +5,6 @@ Such a node can restart like any other, so all runs remain. But its restart is *
 relies. Each engine already treats faults in that way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from everyway.inspection.places import about_member

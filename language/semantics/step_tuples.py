@@ -1,7 +1,5 @@
 """Recognises ``return self.become(...), self.send(...)``, which reads as one step but is a choice between two."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """Whether a system is checked with clocks, and where their bounds come from."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 
 

@@ -1,7 +1,5 @@
 """Which timers of failure detectors run in a world. ``detectors.py`` has their semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from functools import partial
 from itertools import product

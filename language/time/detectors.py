@@ -13,8 +13,6 @@ spends the budget ``suspicions`` is subject to neither. A suspicion that an outa
 forces it, and so ``assume(suspicions=0)`` does not exclude it.
 """
 
-from __future__ import annotations
-
 from attrs import frozen
 
 from everyway.inspection.places import member_place

@@ -1,7 +1,5 @@
 """Faults with a length. Each has a timer that runs while the fault lasts, and whose timeout is the repair."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Action instances: actions of a theory with values for their parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 from attrs import frozen

@@ -6,8 +6,6 @@ formula on 100,000 structures takes a few thousand operations on long integers (
 programming", volume 4A, section 7.1.3).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from itertools import product
 from typing import Any

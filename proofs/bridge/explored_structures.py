@@ -1,7 +1,5 @@
 """Explores a model and collects the distinct structures that its states map to."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import cache, partial, reduce
 from operator import or_

@@ -4,8 +4,6 @@ Each action is evaluated once for every choice of elements for its parameters. I
 comparing columns (``evaluation.py``) shows whether it leads from one structure to another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 

@@ -5,8 +5,6 @@ the union of these facts, and every other fact is false in it. The bridge is the
 part, not once for each state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import combinations, product
 from typing import Any, ClassVar

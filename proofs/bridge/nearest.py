@@ -1,7 +1,5 @@
 """Explains a refinement violation by the action that comes nearest to the illegal step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

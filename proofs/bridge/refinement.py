@@ -5,8 +5,6 @@ properties of states. ``refinement_check.py`` decides the same properties faster
 specifications that are transition systems, see ``everyway.invariants.machinery.refinement``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import Any

@@ -8,8 +8,6 @@ structure, so only the distinct structures and pairs of structures are kept. The
 Before a violation is reported, the properties in ``refinement.py`` confirm it in plain Python.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from typing import Any, Unpack

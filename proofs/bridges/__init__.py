@@ -3,8 +3,6 @@
 The mechanism that they are written with is in ``proofs/bridge/``.
 """
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Bridge from Gray and Lamport's model of two-phase commit to the theory of two-phase commit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from attrs import frozen

@@ -1,7 +1,5 @@
 """Bridge from the Paxos model to the theory of Paxos."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Bridge from the Raft model to the theory of Raft's leader election."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Bridge from the two-phase commit model to the theory of two-phase commit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Runs and reports a proof by induction, as in ``everyway prove paxos``."""
 
-from __future__ import annotations
-
 from typing import cast
 
 import typer

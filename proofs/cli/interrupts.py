@@ -1,7 +1,5 @@
 """The message for a proof that Ctrl-C has ended without a report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

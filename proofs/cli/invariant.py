@@ -1,7 +1,5 @@
 """``everyway prove --find-invariant``: infers lemmas and reports them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import Any

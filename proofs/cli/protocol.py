@@ -1,7 +1,5 @@
 """``everyway prove`` for a protocol: runs the proof, and prints one of three answers for each promise."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """``everyway prove``: proves theorems for any number of nodes with z3."""
 
-from __future__ import annotations
-
 import inspect
 from types import ModuleType
 from typing import Annotated, Any

@@ -1,7 +1,5 @@
 """Hints for the models of the library whose proofs the search does not find. They are proved again each time."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from importlib.util import find_spec, module_from_spec
 

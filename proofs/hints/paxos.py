@@ -3,8 +3,6 @@
 These are ordinary hints. On Paxos's network, ``world.in_flight`` has every message that was ever sent.
 """
 
-from __future__ import annotations
-
 from everyway.invariants import always
 from everyway.language import World
 from everyway.models.paxos import Accept, Acceptor, Phase, Promise, Proposal, Proposer

@@ -1,7 +1,5 @@
 """The result of invariant inference: the remaining candidates, the dropped ones, and the goals that follow."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum
 

@@ -9,8 +9,6 @@ Two caches save queries. New candidates are evaluated on z3's earlier counterexa
 "unsat" answer is stored with its unsat core, and stays valid until a candidate in that core is dropped.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain

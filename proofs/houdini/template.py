@@ -9,8 +9,6 @@ only when a shorter one is refuted (Yao, Tao, Gu, Nieh, Jana & Ryan, "DistAI: da
 for distributed protocols", OSDI 2021, section 4).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, permutations, product
 from typing import Any

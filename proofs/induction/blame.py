@@ -1,7 +1,5 @@
 """Finds the present or missing tuples of a state that make a formula false."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

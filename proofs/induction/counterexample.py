@@ -3,8 +3,6 @@
 The state may be unreachable, in which case a lemma is missing. Only exploring the protocol can show which.
 """
 
-from __future__ import annotations
-
 from attrs import frozen
 
 from everyway.proofs.language.specification import Action, Conjunct, Specification

@@ -8,8 +8,6 @@ The quantifier alternation graph has an edge from sort A to sort B for each "for
 function from A to B. A query whose graph has a cycle is outside the fragment, though z3 may still decide it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from graphlib import CycleError, TopologicalSorter
 

@@ -5,8 +5,6 @@ state or step that violates it. "unsat" proves the obligation, and "sat" gives a
 cannot decide a query, the theorem is not proved.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from enum import Enum

@@ -1,7 +1,5 @@
 """Minimises counterexamples: finds a state with few elements and tuples that satisfies a query."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -5,8 +5,6 @@ The state after a step has no symbols of its own. A formula about it is rewritte
 No frame axioms are needed.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Functions that build formulas: conjunction, disjunction, implication and quantifiers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

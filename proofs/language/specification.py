@@ -1,7 +1,5 @@
 """Specifications: first-order transition systems with their lemmas and goals, as plain values."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import frozen

@@ -1,7 +1,5 @@
 """Steps: the guard and the updates of an action. Everything that a step does not update stays unchanged."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

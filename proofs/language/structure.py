@@ -1,7 +1,5 @@
 """Finite structures: concrete states of a first-order system, and the direct evaluation of formulas on them."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Substitution of terms for variables, used to show a formula for the elements of a counterexample."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from .syntax import (

@@ -6,8 +6,6 @@ formula, and formulas contain terms and relations. ``builders.py`` has the funct
 In Python, ``&`` and ``|`` bind more tightly than ``==`` and ``<``, so comparisons inside them need parentheses.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, NoReturn
 
 from attrs import field, frozen

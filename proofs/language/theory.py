@@ -20,8 +20,6 @@ A method's parameters are variables. In a formula they are universally quantifie
 a subclass that overrides methods and sets ``variant`` to its name.
 """
 
-from __future__ import annotations
-
 import inspect
 from annotationlib import ForwardRef
 from collections.abc import Callable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """The result of an attempt to prove one promise."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Any, Literal
 

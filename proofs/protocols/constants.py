@@ -1,7 +1,5 @@
 """The integer constants of a model. They come from its real code and values, independently of any translation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from types import FunctionType

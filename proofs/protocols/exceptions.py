@@ -4,8 +4,6 @@ Such an exception usually needs a collection or a counter to outgrow a constant 
 exhaustive check. So this takes single long runs, at sizes near the constants. It is seeded, and limited by work.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections.abc import Callable, Iterator, Mapping, Sequence

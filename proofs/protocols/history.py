@@ -1,7 +1,5 @@
 """Lets a check read hints as a proof does: a message that the network may repeat is in flight from its sending on."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

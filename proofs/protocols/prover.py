@@ -1,7 +1,5 @@
 """One attempt to prove one promise: translate, search for lemmas, check them for any size, and audit."""
 
-from __future__ import annotations
-
 import linecache
 from collections.abc import Callable, Collection, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """A protocol and its promises at other values of the parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """One state of a transition system, on which terms are evaluated directly."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

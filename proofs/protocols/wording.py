@@ -1,7 +1,5 @@
 """Formulas and states of a translation in the model's own words."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The JSON report of the CAP theorem. ``docs/reference/json.md`` describes the schema."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import attrs

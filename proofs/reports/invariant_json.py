@@ -1,7 +1,5 @@
 """The JSON report of an inferred invariant. ``docs/reference/json.md`` describes the schema."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

@@ -3,8 +3,6 @@
 Changed tuples have a coloured background. Tuples that cause the violation have a red outline.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

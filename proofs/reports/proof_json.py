@@ -1,7 +1,5 @@
 """The JSON report of a proof by induction. ``docs/reference/json.md`` describes the schema."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from everyway.proofs.induction.counterexample import CounterexampleToInduction

@@ -1,7 +1,5 @@
 """The wording and the JSON report of a proof of a protocol. ``docs/reference/json.md`` describes the schema."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from typing import Any

@@ -1,7 +1,5 @@
 """Draws the step that a proof could not exclude: the state before it, and what it changes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import graphviz

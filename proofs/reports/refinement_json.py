@@ -1,7 +1,5 @@
 """The JSON report of a refinement check between a model and a theory."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from everyway.explorer import Outcome

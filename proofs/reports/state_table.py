@@ -4,8 +4,6 @@ Each sort has a table, with a row for each element and a column for each relatio
 cell holds the remaining arguments of the tuples. Relations that are empty in both states are only listed by name.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from attrs import frozen

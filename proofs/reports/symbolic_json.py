@@ -1,7 +1,5 @@
 """The JSON report of ``everyway symbolic``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import asdict

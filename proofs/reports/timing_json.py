@@ -1,7 +1,5 @@
 """The JSON report of the timings under which a promise holds. ``docs/reference/json.md`` describes the schema."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from everyway.proofs.timing.boundary import Sides

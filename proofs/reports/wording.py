@@ -1,7 +1,5 @@
 """Text that the terminal report and the picture of a proof share."""
 
-from __future__ import annotations
-
 from attrs import frozen
 
 from everyway.proofs.induction.counterexample import CounterexampleToInduction

@@ -4,8 +4,6 @@ Biere, Cimatti, Clarke & Zhu, "Symbolic model checking without BDDs" (TACAS 1999
 over k + 1 frames. If it is unsatisfiable together with a violation, no such run violates the property.
 """
 
-from __future__ import annotations
-
 import math
 from functools import partial
 

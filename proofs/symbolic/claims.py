@@ -5,8 +5,6 @@ all states that agree on those fields give the same result. Until then the solve
 proposed violation is accepted only after the predicate has confirmed it.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable

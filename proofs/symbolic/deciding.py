@@ -1,7 +1,5 @@
 """Decides an invariant symbolically: finds a violation by bounded model checking, or a proof by k-induction."""
 
-from __future__ import annotations
-
 import builtins
 import math
 import time

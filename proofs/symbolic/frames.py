@@ -5,8 +5,6 @@ flight. Counters saturate at a cap: sending another copy changes nothing there, 
 at the cap. The encoding therefore over-approximates the system, and is exact for runs that never exceed the cap.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from attrs import frozen

@@ -11,8 +11,6 @@ and the largest inductive subset of the rest is kept (Flanagan & Leino, "Houdini
 FME 2001).
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections.abc import Iterator

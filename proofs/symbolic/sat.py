@@ -4,8 +4,6 @@ Clauses are lists of integers, as in the DIMACS format, and are passed to z3 as 
 clauses a second, which is ten times faster than building terms in Python.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterable, Sequence

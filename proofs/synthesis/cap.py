@@ -1,7 +1,5 @@
 """Proves the CAP theorem for arbitrary strategies, and searches small tables for each pair of its properties."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import evolve, frozen

@@ -1,7 +1,5 @@
 """The properties that can be required of a strategy, and the search for runs that violate them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import Enum
 

@@ -3,8 +3,6 @@
 A synthesised strategy can then be checked like any other protocol, with liveness, faults and pictures.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any, ClassVar
 

@@ -7,8 +7,6 @@ Changing an irrelevant entry cannot fix the strategy. At most it sends one more 
 run. If another message is then sent on the same link, the overflow excludes the strategy anyway.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from attrs import frozen

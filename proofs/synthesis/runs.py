@@ -6,8 +6,6 @@ leads to an ``overflow`` state, which no strategy may reach. With partitions, th
 at any moment, permanently, and messages between the groups never arrive.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -18,8 +18,6 @@ query: if that side has equal states in both runs and a replica handles the same
 replies are equal afterwards.
 """
 
-from __future__ import annotations
-
 import time
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ violation rules out all strategies that share the choices that it depends on. Th
 violation, or when z3 finds no further candidate, in which case the family has no solution.
 """
 
-from __future__ import annotations
-
 import time
 from enum import Enum
 from itertools import combinations

@@ -5,8 +5,6 @@ to the client. The client's pending request is not part of the state. A reply is
 strategy need not remember whether one is.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple

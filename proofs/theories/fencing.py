@@ -5,8 +5,6 @@ Kleppmann, How to do distributed locking (2016), "Making the lock safe with fenc
 it holds it. The theory makes no timing assumptions.
 """
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     Formula,
     Ordered,

@@ -4,8 +4,6 @@ Pritchett, BASE: an ACID alternative (2008); Helland, Life beyond distributed tr
 consumer may crash at any moment, confirmations may be lost, and the broker may deliver again until it is acknowledged.
 """
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     Formula,
     Relation,

@@ -5,8 +5,6 @@ messages are never removed, and instead of an acceptor's highest promise the rel
 has left behind.
 """
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     Formula,
     Ordered,

@@ -5,8 +5,6 @@ forever. At most a minority can accept, so nothing is ever chosen, and the proto
 rule is "greater than or equal" (Lamport, Paxos made simple, 2001, section 2.2).
 """
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     Formula,
     Relation,

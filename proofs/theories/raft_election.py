@@ -5,8 +5,6 @@ that a candidate's log is up to date only makes servers refuse more votes. Messa
 current term is represented by the set of terms that it has left.
 """
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     Formula,
     Ordered,

@@ -10,8 +10,6 @@ A node's version is represented by the set of invoked versions that it has reach
 has reached the version" models a majority of acknowledgements, however late they arrive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from everyway.proofs.language import (

@@ -4,8 +4,6 @@ Davidson, Garcia-Molina & Skeen, Consistency in partitioned networks (1985), sec
 replicated data (SOSP 1979). Each way of dividing the network into pieces is an element of the sort ``Partition``.
 """
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     TRUE,
     Formula,

@@ -4,8 +4,6 @@ Messages are never removed, so they may be delayed, duplicated or never received
 a crashed node takes no more steps, and no node is ever forced to take a step.
 """
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     Formula,
     Relation,

@@ -4,8 +4,6 @@ The property is checked again at integer points on and next to the border, by an
 parameters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from typing import Any

@@ -1,7 +1,5 @@
 """The delays and timeouts for which a promise holds, as text."""
 
-from __future__ import annotations
-
 from everyway.explorer.check import as_system
 from everyway.invariants import Property
 from everyway.language import System, UsageError

@@ -5,8 +5,6 @@ constraints has a negative sum (Bellman & Ford). Fourier-Motzkin elimination rem
 inequalities over the parameters alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

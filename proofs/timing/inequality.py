@@ -1,7 +1,5 @@
 """Linear inequalities with integer coefficients over the timing parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
 from math import ceil, floor, gcd

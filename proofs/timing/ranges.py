@@ -1,7 +1,5 @@
 """Ordinary timed checks that cover a whole range of an unknown time. They also try wider bounds and more copies."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 from attrs import define, evolve, field

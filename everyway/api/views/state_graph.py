@@ -1,7 +1,5 @@
 """Saves the state graph of a check, for ``--graph`` and ``Report.draw_graph``."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from everyway.answer.state_space import whole_space

@@ -1,7 +1,5 @@
 """The command ``everyway doctor``."""
 
-from __future__ import annotations
-
 import platform
 from importlib import metadata
 

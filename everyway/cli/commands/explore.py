@@ -1,7 +1,5 @@
 """The command ``everyway explore``: walk through a protocol in the browser."""
 
-from __future__ import annotations
-
 import webbrowser
 from typing import Annotated, cast
 

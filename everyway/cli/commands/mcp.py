@@ -4,8 +4,6 @@ Each tool call runs a command in a new process. An answer therefore reflects the
 and a model that crashes or hangs does not affect the server. Every tool but ``learn`` answers with one JSON object.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import json

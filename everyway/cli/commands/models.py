@@ -1,7 +1,5 @@
 """The commands ``everyway list`` and ``everyway show``, which describe models."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated, Any
 

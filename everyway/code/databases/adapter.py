@@ -1,7 +1,5 @@
 """Calls the methods of a database adapter on a real event loop, and prevents it from opening its own connections."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import inspect

@@ -4,8 +4,6 @@ The clock of a database stands still. That hides no run if the time is only writ
 Any other use may hide an expiry, including each one that this module does not recognize.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """Databases as nodes: an adapter's own SQL, with each call as one transaction."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ cannot be loaded (the adapter's attributes, the connection's settings, a changed
 replaying the calls made since the last loadable state.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable, Hashable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager

@@ -4,8 +4,6 @@ C code that calls back into Python, such as SQLite's authorizer or libpq's notic
 exception. It reports the exception to a hook and continues, and the statement then fails spuriously or goes unrecorded.
 """
 
-from __future__ import annotations
-
 import sqlite3
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Refuses what makes a call of an adapter more than one step with one result: choices, time and background work."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Iterator

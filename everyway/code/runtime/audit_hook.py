@@ -5,8 +5,6 @@ cannot remove a hook, and calls it for each ``id()``. A hook in Python would dou
 later tests. So the hook is a ``functools.partial``, whose function is a built-in one between the runs.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable

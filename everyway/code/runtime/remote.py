@@ -1,7 +1,5 @@
 """The proxies through which production code calls other nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine
 from typing import Any, NoReturn
 

@@ -4,8 +4,6 @@ Many libraries read the clock only for statistics, and that hides no run. One th
 by it, such as when to give up. So the value, and whatever is computed from it, reports each comparison.
 """
 
-from __future__ import annotations
-
 from asyncio import events
 from collections.abc import Callable
 from typing import Any

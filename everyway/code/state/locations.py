@@ -3,8 +3,6 @@
 Objects are never replaced by copies, because code may compare them by identity. Their content is restored in place.
 """
 
-from __future__ import annotations
-
 import gc
 import io
 import random

@@ -8,8 +8,6 @@ Memory is discovered as the code runs: before a function first runs, the variabl
 objects reachable from them. ``clean_replay.py`` looks for state that this misses.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import gc

@@ -8,8 +8,6 @@ lists.
 Only the types listed here are compared. Any other is reported as unknown, and the caller must not merge such states.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import decimal

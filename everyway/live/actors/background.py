@@ -6,8 +6,6 @@ code has started get some time to end. Whatever remains is named, unless it belo
 A thread from ``_thread`` or from C that still runs is dropped without a notice.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import inspect

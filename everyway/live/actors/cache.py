@@ -7,8 +7,6 @@ a process is forked only for a history that is new. The servers still execute ev
 A reaction is trusted once two processes have produced it, which is also what detects a nondeterministic actor.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from attrs import define, field

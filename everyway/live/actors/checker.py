@@ -1,7 +1,5 @@
 """The process of the fakes and the check: it answers HTTP requests, and at the end judges the check's answer."""
 
-from __future__ import annotations
-
 import gc
 import inspect
 import sys

@@ -1,7 +1,5 @@
 """What runs inside a child of the fork server: one actor, or the fakes and the check."""
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import os

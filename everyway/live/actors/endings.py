@@ -1,7 +1,5 @@
 """Runs an actor or the check, and describes how it ended."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import reprlib

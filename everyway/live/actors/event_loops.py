@@ -3,8 +3,6 @@
 An entered Starlette ``TestClient`` has such a loop, with the pools and tasks that the application's lifespan created.
 """
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 import sys

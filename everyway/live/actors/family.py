@@ -1,7 +1,5 @@
 """An actor's process and its descendants: whether they are all idle, and how to kill them."""
 
-from __future__ import annotations
-
 import os
 import select
 import signal

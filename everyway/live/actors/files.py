@@ -6,8 +6,6 @@ changes it. Three uses are known to be safe: a file that is only written, a file
 truncated, and what logging and imports look at.
 """
 
-from __future__ import annotations
-
 import fcntl
 import itertools
 import json

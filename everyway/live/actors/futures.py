@@ -1,7 +1,5 @@
 """Finds the exceptions of work in a pool whose outcome nobody asks for. Python would not even print them."""
 
-from __future__ import annotations
-
 import functools
 import sys
 import traceback

@@ -1,7 +1,5 @@
 """Makes ``uuid.uuid1()`` repeat in actors. libuuid would ask its daemon, and keep a counter in a file."""
 
-from __future__ import annotations
-
 import os
 import uuid
 

@@ -1,7 +1,5 @@
 """The messages between the scheduler and its child processes."""
 
-from __future__ import annotations
-
 import pickle
 import socket
 from enum import Enum, auto

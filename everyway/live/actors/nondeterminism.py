@@ -5,8 +5,6 @@ A fork cannot get another hash seed, because its dictionaries were built with th
 A short id is not recognised if it is joined from calls of ``choice``, or shortened later.
 """
 
-from __future__ import annotations
-
 import builtins
 import datetime
 import enum

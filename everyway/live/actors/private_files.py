@@ -4,8 +4,6 @@ The shim sees only paths. This module redirects what an actor inherits already o
 schedule has changed.
 """
 
-from __future__ import annotations
-
 import ctypes
 import fcntl
 import mmap

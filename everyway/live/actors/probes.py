@@ -1,7 +1,5 @@
 """Probes read a piece of memory, so that a later reading shows whether it has changed."""
 
-from __future__ import annotations
-
 import functools
 import gc
 import io

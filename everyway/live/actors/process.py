@@ -1,7 +1,5 @@
 """Drives one actor's process: gives it a stimulus, waits until it is idle, and returns all that it has sent."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import platform

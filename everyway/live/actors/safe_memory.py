@@ -1,7 +1,5 @@
 """The memory that an actor may change although the check reaches it, because it carries nothing to the check."""
 
-from __future__ import annotations
-
 import functools
 import os
 import sys

@@ -5,8 +5,6 @@ would stay locked, and the actors of later schedules would wait forever. A signa
 all later schedules.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from typing import Any

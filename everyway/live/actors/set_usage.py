@@ -3,8 +3,6 @@
 This only decides whether the audit starts new interpreters. A false alarm costs time and is never shown.
 """
 
-from __future__ import annotations
-
 import dis
 import functools
 import itertools

@@ -3,8 +3,6 @@
 Real processes would each import the application, and so make their own. Actors are forks of one process.
 """
 
-from __future__ import annotations
-
 import inspect
 import linecache
 import os

@@ -8,8 +8,6 @@ Memory that a reader reaches only through a library is missed. Of application co
 numbers, containers, mocks and SQLite connections are watched, and only if that code writes nothing itself.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 import itertools

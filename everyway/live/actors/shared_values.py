@@ -3,8 +3,6 @@
 Accesses to it are no steps, and a write would reach all later schedules. So an actor may only read it.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from mmap import mmap

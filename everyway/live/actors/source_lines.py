@@ -1,7 +1,5 @@
 """Finds the source line that is responsible for what a child is doing, and its stack."""
 
-from __future__ import annotations
-
 import inspect
 import itertools
 import os

@@ -5,8 +5,6 @@ psycopg's pools. For every other thread, signalling something that it may wait f
 memory that its code reads (``shared_memory.py``).
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import gc

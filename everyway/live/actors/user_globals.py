@@ -1,7 +1,5 @@
 """The global variables of the user's code, which every actor inherits from the test's process."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The fork server: a copy of the test's process from which every actor is forked, so that each has fresh memory."""
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import multiprocessing

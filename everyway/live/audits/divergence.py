@@ -1,7 +1,5 @@
 """Explains why a schedule is not deterministic: runs it several times, and shows the first step that differs."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from contextlib import suppress

@@ -9,8 +9,6 @@ send a value that may come from the import.
 The interpreters may all order a set alike by chance, and they share the name of the host.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Audits a complete search: random schedules, run without the reduction and the cache, must end as it predicted."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Collection, Iterator
 

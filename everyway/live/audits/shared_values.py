@@ -3,8 +3,6 @@
 Such a value may be an id from the import, even if it is hashed or held by a library. A new import decides that.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence

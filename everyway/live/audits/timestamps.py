@@ -4,8 +4,6 @@ The clock stands still while requests run; otherwise no two steps would commute.
 its first schedules are run again with a clock that ticks (``variations.py``), and so is each counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

@@ -3,8 +3,6 @@
 A failure there is real, but a pass adds nothing. Each sample is taken only if the actors have relied on what it varies.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from contextlib import suppress

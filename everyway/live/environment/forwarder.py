@@ -3,8 +3,6 @@
 The test and its actors do not need it, because the shim redirects their connections.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -3,8 +3,6 @@
 ``shim.c`` refuses the first byte. This module decides when it does so, and explains a refusal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Sequence
 from contextlib import ExitStack
 from typing import Any

@@ -1,7 +1,5 @@
 """What ``everyway.live`` needs from the machine, for ``everyway doctor``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from everyway.language import UsageError

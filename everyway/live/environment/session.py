@@ -1,7 +1,5 @@
 """The servers of one test process, and the addresses under which the application finds them."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import re

@@ -5,8 +5,6 @@ Fixtures therefore run on the virtual clock too, unless a test without ``live`` 
 test's module, holds something that expires, the virtual clock starts at the real time instead.
 """
 
-from __future__ import annotations
-
 import base64
 import datetime
 import json

@@ -1,7 +1,5 @@
 """Finds the causes of a failing schedule: tests the candidates, and searches for a pair if none of them passes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

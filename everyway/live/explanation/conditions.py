@@ -1,7 +1,5 @@
 """Compares SQL literals, and evaluates simple conditions in three-valued logic, in which None means unknown."""
 
-from __future__ import annotations
-
 import json
 import operator
 import re

@@ -1,7 +1,5 @@
 """``Conflict``, the result of the analysis, and ``Candidate``, a conflict that has yet to pass its test."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import StrEnum
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds the tested causes of the counterexample of a live test."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import suppress

@@ -5,8 +5,6 @@ follow the first must move with it. So each swap has a control, in which the sam
 is in its old order. The pair is a cause of the symptoms that the control has and the swap lacks.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple

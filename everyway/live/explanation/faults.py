@@ -1,7 +1,5 @@
 """Proposes what crashes, lost answers and pauses did to the writes around them."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 

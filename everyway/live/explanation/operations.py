@@ -1,7 +1,5 @@
 """Turns the requests of a schedule into reads and writes of rows and keys, and notes when each became visible."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Plans: rearrangements of a recorded schedule, and the policy that follows one as closely as the actors allow."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Proposes the races between actors. Lost update, write skew and read skew are as in Berenson et al. (1995)."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Orders the candidates of a schedule by how directly they concern its failure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from ..events import LiveEvent

@@ -1,7 +1,5 @@
 """Describes the steps of a failing schedule for the reader, and chooses those that can be folded."""
 
-from __future__ import annotations
-
 import itertools
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Shortens statements and answers to the columns that matter. Conditions are never shortened."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Finds the tables, columns, conditions and values of a SELECT, INSERT, UPDATE, DELETE or MERGE."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Splits SQL into tokens, parenthesised groups and clauses, and removes the noise that ORMs add."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Describes faults and pairs of steps that have passed their test as causes, but fit no pattern."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from typing import NamedTuple

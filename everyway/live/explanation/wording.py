@@ -1,7 +1,5 @@
 """Phrases that say what an operation reads or writes, with its values."""
 
-from __future__ import annotations
-
 from .conditions import is_literal
 from .operations import POSTGRES, REDIS, VALUE, Operation, brief
 

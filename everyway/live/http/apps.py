@@ -1,7 +1,5 @@
 """Answers an HTTP request with a fake: a plain function, a WSGI application or an ASGI application."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import io

@@ -1,7 +1,5 @@
 """The proxy for one HTTP connection to a fake. Each request is a step."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from http.client import responses

@@ -1,7 +1,5 @@
 """The program of a new interpreter: imports the application under an actor's guards, and starts a fork server."""
 
-from __future__ import annotations
-
 import builtins
 import os
 import pickle

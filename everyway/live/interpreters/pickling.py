@@ -4,8 +4,6 @@ cloudpickle alone would copy the global variables that a closure uses, and with 
 Here a function keeps its module, and an object that one of the user's modules holds is looked up there.
 """
 
-from __future__ import annotations
-
 import inspect
 import io
 import marshal

@@ -1,7 +1,5 @@
 """Starts and stops the new interpreters of one search."""
 
-from __future__ import annotations
-
 import os
 import pickle
 import select

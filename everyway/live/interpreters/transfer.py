@@ -3,8 +3,6 @@
 The copy need not be faithful, because the audit compares only new interpreters with each other.
 """
 
-from __future__ import annotations
-
 import gc
 import inspect
 import pickle

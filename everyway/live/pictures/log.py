@@ -1,7 +1,5 @@
 """``RequestLog``: what the steps of a run against real servers read and wrote. It is drawn by ``svg.py``."""
 
-from __future__ import annotations
-
 from attrs import frozen
 
 

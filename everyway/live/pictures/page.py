@@ -1,7 +1,5 @@
 """The run page of a run against real servers: its diagram, and a panel with the details of the selected step."""
 
-from __future__ import annotations
-
 import re
 from importlib import resources
 

@@ -1,7 +1,5 @@
 """Draws a run against real servers: a column for each actor and each server, and arrows to the rows and keys."""
 
-from __future__ import annotations
-
 import itertools
 
 from everyway.counterexamples.drawing.canvas import Canvas, escaped

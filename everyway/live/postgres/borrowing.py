@@ -1,7 +1,5 @@
 """Runs queries on a connection of the test, behind the back of its driver."""
 
-from __future__ import annotations
-
 import os
 import select
 import socket

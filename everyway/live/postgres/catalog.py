@@ -1,7 +1,5 @@
 """Reads from a database's catalogs what the footprints depend on, and detects changes of the schema."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 

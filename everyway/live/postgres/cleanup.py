@@ -1,7 +1,5 @@
 """Undoes what one test did to the default database, and keeps what fixtures of a wider scope created."""
 
-from __future__ import annotations
-
 from .borrowing import EMPTY_TRANSACTION, Connections, borrow
 from .server import DEFAULT_DATABASE, PostgresServer
 from .snapshot import FIRST_USER_OID, PostgresSnapshot

@@ -4,8 +4,6 @@ Code is harmless if the locks of its transaction show all that it shares with ot
 schema alone. All other code is called unknown, and conflicts with every step on its server.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import lru_cache

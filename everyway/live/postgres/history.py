@@ -1,7 +1,5 @@
 """Extracts from the test's traffic on a connection what an actor that inherits it relies on."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

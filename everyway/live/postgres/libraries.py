@@ -1,7 +1,5 @@
 """The state of client libraries that an actor cannot simply inherit from the test."""
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ step, and so is each statement of a Query that has several. The commit of statem
 back, so that their locks can be read; if they wrote, that commit is a further step.
 """
 
-from __future__ import annotations
-
 import signal
 import zlib
 from collections.abc import Generator, Iterable, Sequence

@@ -4,8 +4,6 @@ Locks cover views, triggers and functions, as long as these are harmless (see ``
 little, a step is taken to conflict with more.
 """
 
-from __future__ import annotations
-
 from ..search.footprint import ANY, Access, Mode
 from .snapshot import FIRST_USER_OID
 from .sql import makes_random_choice, mentions_any, signals_session

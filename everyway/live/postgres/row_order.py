@@ -7,8 +7,6 @@ Statements that lock rows inside a function or a ``WITH`` clause are named only 
 their values.
 """
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Starts a private PostgreSQL server that listens on a unix socket only."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Saves the rows and sequences of a database, and restores them between schedules."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 
 from attrs import field, frozen

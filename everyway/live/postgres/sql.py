@@ -1,7 +1,5 @@
 """Classifies SQL by its first words. The tables that a statement accesses are taken from its locks, never its text."""
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from functools import lru_cache

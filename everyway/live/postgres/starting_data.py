@@ -1,7 +1,5 @@
 """Reads what a search starts from: the rows and catalogs of each database, and the state of the test's sessions."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from attrs import frozen

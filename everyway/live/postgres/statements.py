@@ -1,7 +1,5 @@
 """Follows a session's prepared statements and portals, to know which SQL a message runs and how to show it."""
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Sequence

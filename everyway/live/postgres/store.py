@@ -1,7 +1,5 @@
 """A PostgreSQL server as the scheduler uses it: pooled sessions, lock queries, and the reset between schedules."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from ..errors import NeedsCopyError

@@ -1,7 +1,5 @@
 """The timeouts of a session, in nanoseconds of virtual time."""
 
-from __future__ import annotations
-
 import re
 
 from attrs import frozen

@@ -1,7 +1,5 @@
 """Formats parameters and result values for traces, including those in PostgreSQL's binary format."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from datetime import date, datetime, timedelta

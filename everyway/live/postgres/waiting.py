@@ -4,8 +4,6 @@ When a lock is released, the server would wake its waiters in an order that depe
 waits is suspended with SIGSTOP, and the scheduler decides when it continues.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import signal

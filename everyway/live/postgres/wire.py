@@ -1,7 +1,5 @@
 """The frontend/backend protocol of PostgreSQL: messages, and a session with the server."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import Iterable

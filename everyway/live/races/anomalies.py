@@ -4,8 +4,6 @@ A second request counts as refused if it gets another class of status than the f
 or sends only a part of its writes, and gets another body, redirect or cookie, apart from generated values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 

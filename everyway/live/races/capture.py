@@ -3,8 +3,6 @@
 Before PostgreSQL 15, or while another process is connected, large tables slow down every request.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

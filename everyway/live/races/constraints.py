@@ -1,7 +1,5 @@
 """Derives a unique index from the check before an insert, and asks PostgreSQL whether the rows allow it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 

@@ -8,8 +8,6 @@
 - in static and Go programs, whose connections cannot be redirected.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Traces the symptoms of a schedule back to their tested causes. Each cause is a finding."""
 
-from __future__ import annotations
-
 import linecache
 import os
 import re

@@ -1,7 +1,5 @@
 """The fork of the test's process that races a request. Whatever happens in it, the tests go on."""
 
-from __future__ import annotations
-
 import gc
 import importlib
 import os

@@ -1,7 +1,5 @@
 """Patches a library right after its import, so that a project which does not use it does not pay for it."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
 from importlib.machinery import ModuleSpec

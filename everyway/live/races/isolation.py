@@ -1,7 +1,5 @@
 """Keeps a hunt and the tests apart: their mocks, their descriptors and their processes."""
 
-from __future__ import annotations
-
 import builtins
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """The folder in which the processes of one pytest run share out the races and leave their results."""
 
-from __future__ import annotations
-
 import os
 import pickle
 from collections import Counter

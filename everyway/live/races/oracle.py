@@ -1,7 +1,5 @@
 """The oracle of ``--races``, which compares timestamps only where the clock cannot explain their difference."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """The page with all findings of ``pytest --races``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from everyway.counterexamples.drawing.canvas import escaped

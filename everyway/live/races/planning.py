@@ -8,8 +8,6 @@ redirect and the page after it. A refused request is paired with the latest one 
 that it read.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Collection, Iterable

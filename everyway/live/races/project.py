@@ -5,8 +5,6 @@ If a module other than a test can do without the variable, any database URL in t
 Scripts that nothing imports do not count.
 """
 
-from __future__ import annotations
-
 import ast
 import fnmatch
 import os

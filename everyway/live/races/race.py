@@ -1,7 +1,5 @@
 """Races two requests: their serial orders, and then the schedules in which one overtakes the other."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Watches the requests of the tests, chooses the races, and has them run after each test."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

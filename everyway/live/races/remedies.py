@@ -6,8 +6,6 @@ their parent, a lock comes first: a user with one key in the test may have sever
 mentioned only if the serial orders add up.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The result of ``pytest --races``: one finding for each cause, and what was and was not raced."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import textwrap

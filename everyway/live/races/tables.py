@@ -8,8 +8,6 @@ A table is looked at in three stages, each of which spares the next:
 3. Only if that has changed are the rows read. All snapshots share the rows of the other tables.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable

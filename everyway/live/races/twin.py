@@ -1,7 +1,5 @@
 """The copy of PostgreSQL on which requests are raced, so that the test's own server is only ever read."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Mapping
 from contextlib import ExitStack, suppress

@@ -1,7 +1,5 @@
 """Finds, for each database, a session that sees what the running test sees, and collects the sessions' statistics."""
 
-from __future__ import annotations
-
 import select
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """Blocking commands. They wait in the proxy, and run inside MULTI, where they do not block, once they would succeed."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from typing import Any

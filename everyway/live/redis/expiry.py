@@ -1,7 +1,5 @@
 """Expires keys and fields on the virtual clock. The server's own cycle is off, because it runs in real time."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

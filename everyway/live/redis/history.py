@@ -1,7 +1,5 @@
 """Extracts from the test's traffic on a connection what the actors rely on."""
 
-from __future__ import annotations
-
 from .resp import split_frames
 
 

@@ -1,7 +1,5 @@
 """The proxy for one connection to Redis. Each command is a step, also in a pipeline; MULTI to EXEC is one step."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections.abc import Iterable

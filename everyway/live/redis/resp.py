@@ -1,7 +1,5 @@
 """The Redis serialization protocol, versions 2 and 3, and a connection that speaks it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple

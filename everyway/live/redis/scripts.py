@@ -1,7 +1,5 @@
 """Lua scripts: which commands one has run, and how steps depend on each other through the server's cache of scripts."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections import defaultdict

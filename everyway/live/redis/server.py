@@ -1,7 +1,5 @@
 """Starts a private Redis or Valkey server that listens on a unix socket only."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

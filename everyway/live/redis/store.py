@@ -1,7 +1,5 @@
 """A Redis server as the scheduler uses it: the starting data, the reset between schedules, and footprints."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from functools import lru_cache

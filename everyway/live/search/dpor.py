@@ -8,8 +8,6 @@ The tree is kept explicitly, so branches can run in any order and several at a t
 DPOR incomplete even within the bound; here the number of preemptions only decides which branch runs first.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Footprints: what a step accessed. Two steps whose footprints do not conflict commute."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from functools import lru_cache
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Options, schedules, and the policies that choose among options while a schedule runs."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Mapping, Sequence
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Shrinks a failing schedule: fewer faults first, then fewer steps, then fewer switches between actors."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 

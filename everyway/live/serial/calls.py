@@ -1,7 +1,5 @@
 """Counts, inside an actor, what it does outside the servers: mails, connections, and calls to mocks and fakes."""
 
-from __future__ import annotations
-
 import inspect
 import mmap
 import re

@@ -1,7 +1,5 @@
 """Reads how the servers differ from the starting data."""
 
-from __future__ import annotations
-
 import json
 import pickletools
 import re

@@ -4,8 +4,6 @@ A value is divided into its JSON leaves, and the leaves at one path of a column 
 weakest mask under which two variations of a schedule agree.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

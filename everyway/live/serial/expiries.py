@@ -1,7 +1,5 @@
 """Compares when the keys of Redis expire after two schedules."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Runs schedules, among them the serial ones, and returns their outcomes."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ random numbers and other values of the sequences. That also finds the columns th
 Masking whole columns suits ``--races``, which must not blame correct code. ``exact_oracle.py`` masks less.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence

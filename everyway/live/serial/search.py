@@ -1,7 +1,5 @@
 """Searches all schedules of hand-written actors for one whose outcome no serial order has."""
 
-from __future__ import annotations
-
 import itertools
 import time
 from collections.abc import Callable, Collection

@@ -1,7 +1,5 @@
 """The command ``everyway conform``: unit tests for an implementation, as JSON."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

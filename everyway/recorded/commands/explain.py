@@ -1,7 +1,5 @@
 """The command ``everyway explain``, which checks recorded logs against a model."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Annotated

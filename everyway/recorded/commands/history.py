@@ -1,7 +1,5 @@
 """The command ``everyway history``: checks a recorded history for linearizability or sequential consistency."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated, Any
 

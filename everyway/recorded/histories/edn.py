@@ -3,8 +3,6 @@
 All values are hashable: lists and vectors become tuples. Tags are dropped, so that a record reads as a map.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Reads the events of a history from EDN, JSON, JSON lines or Jepsen's text log."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping

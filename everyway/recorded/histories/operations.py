@@ -4,8 +4,6 @@ As in Jepsen, ``ok`` means that an operation took effect and ``fail`` that it di
 completion, it may take effect at any later time, or never. The order of the file is the order in real time.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import pairwise

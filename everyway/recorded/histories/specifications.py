@@ -1,7 +1,5 @@
 """The objects of ``everyway history``: their operations, and their sequential specifications."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Moves values to the standard keys, as ``--field event=msg.action`` requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The known layouts: where log services put a program's line, and where loggers put the caller's values."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import io

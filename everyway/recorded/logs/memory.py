@@ -1,7 +1,5 @@
 """Refuses a log or history that does not fit into memory, before the operating system ends the process."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

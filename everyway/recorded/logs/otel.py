@@ -1,7 +1,5 @@
 """OpenTelemetry: OTLP/JSON traces and logs, and the output of the Python SDK's console exporters."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Paths into JSON data, such as ``items.body.event``. They reach into lists, and into objects within strings."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from functools import lru_cache

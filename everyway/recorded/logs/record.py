@@ -1,7 +1,5 @@
 """A log record, and the normalization of its keys and times."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping

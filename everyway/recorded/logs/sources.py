@@ -1,7 +1,5 @@
 """Reads files, folders and standard input as text, detecting gzip and the encoding."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

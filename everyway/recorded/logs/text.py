@@ -1,7 +1,5 @@
 """Parses a line of text: JSON, logfmt, or a logger's pattern with either of them inside."""
 
-from __future__ import annotations
-
 import ast
 import json
 import re

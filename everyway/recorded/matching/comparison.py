@@ -4,8 +4,6 @@ A comparison has three results. True: the log describes the value. False: it des
 be interpreted, which is evidence neither for nor against a run.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Collection, Iterable, Mapping

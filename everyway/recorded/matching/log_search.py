@@ -14,8 +14,6 @@ which can abort each other's calls; for nodes with shared variables; for nodes t
 connections, where a disconnect loses everything sent so far.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 import time

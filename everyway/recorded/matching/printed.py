@@ -4,8 +4,6 @@ Such text is ambiguous: ``1`` may be a number or a string. So only the outermost
 text until they are compared with a value of the model.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import warnings

@@ -1,7 +1,5 @@
 """The report of ``everyway history``: its wording, the operations to draw, and its JSON form."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from everyway.counterexamples.drawing.timeline import Interval

@@ -1,7 +1,5 @@
 """The report of ``everyway explain``: the alternatives to an unmatched line, and its JSON form."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from everyway.counterexamples.wording.sentences import told

@@ -1,7 +1,5 @@
 """The requests that wait for their turn. A result may add some, such as those that minimise its violation."""
 
-from __future__ import annotations
-
 from collections import deque
 
 from attrs import evolve

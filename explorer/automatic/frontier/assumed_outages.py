@@ -5,8 +5,6 @@ run for each configuration, so that run may hide a bug that needs only delays. A
 cells of partitions and cuts without these effects. Losses and suspicions then occur only within their own budgets.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from concurrent.futures import Executor

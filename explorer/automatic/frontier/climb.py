@@ -4,8 +4,6 @@ The next check depends only on the results before it, and these are taken in the
 checks is the same on every machine and with any number of workers. With a work budget, so is its end.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Submits the requests of the agenda to the workers, and takes their results in the order of submission."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections import deque

@@ -1,7 +1,5 @@
 """The limits of an automatic search, and which of them have been reached."""
 
-from __future__ import annotations
-
 import math
 import time
 

@@ -5,8 +5,6 @@ A second, quick search therefore repeats the table of these promises with fair r
 also a run of the first search, so it changes no verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import Executor
 

@@ -1,7 +1,5 @@
 """The result of an automatic search: for each promise, the fewest faults that break it and the most it survives."""
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Mapping
 from enum import StrEnum

@@ -3,8 +3,6 @@
 Promises that no mutant violates are weak (DeMillo, Lipton and Sayward, "Hints on test data selection", 1978).
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import inspect

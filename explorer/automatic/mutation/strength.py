@@ -4,8 +4,6 @@ Each mutant (``mutants.py``) gets a short automatic search. If that finds no vio
 original, step by step. Either a run shows a difference, and the mutant is undetected, or it counts as equivalent.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time

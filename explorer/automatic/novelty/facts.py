@@ -4,8 +4,6 @@ The names of symmetric nodes are hidden, so states that differ only in these nam
 same in every process, and does not depend on the order in which the tables were filled.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial

@@ -5,8 +5,6 @@ A state's rank is the logarithm of how often its rarest pair was seen before. Ra
 A state has a rank for each of its two sets of facts, and its priority is a weighted sum of both.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import defaultdict
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ Skipping a step can hide a violation, but never causes one. Attempts use differe
 another can find (Groce et al., "Swarm testing", 2012).
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

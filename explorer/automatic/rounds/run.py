@@ -4,8 +4,6 @@
 of one kind of step, and does nothing if that step is not enabled.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ Random steps rarely complete an election, because a timeout interrupts it or eve
 lets a part of the nodes finish one exchange undisturbed. Messages to the others stay in flight.
 """
 
-from __future__ import annotations
-
 import random
 
 from everyway.language.message import Envelope, NodeId

@@ -1,7 +1,5 @@
 """The search by rounds: returns to a state with a rare shape, and adds a few rounds to the run that led there."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 from functools import lru_cache

@@ -4,8 +4,6 @@ A higher term alone is no new shape, so a model has finitely many and the search
 count either.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Hashable, Mapping, Sequence, Set
 from enum import IntEnum, auto

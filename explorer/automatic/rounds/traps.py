@@ -3,8 +3,6 @@
 One run without faults usually reaches the goal. If it does not, a complete search from its last state decides.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Hashable, Sequence

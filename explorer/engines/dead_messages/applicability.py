@@ -1,7 +1,5 @@
 """Says on which kinds of links dead messages can be removed without changing a verdict."""
 
-from __future__ import annotations
-
 from everyway.language.faults import Faults
 from everyway.language.network import Network
 from everyway.language.system import System

@@ -6,8 +6,6 @@ so weak that this path is fair. So if no fair path of the reduced graph violates
 converse is false, and a lasso of the reduced graph is never reported.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from everyway.invariants.machinery.fair_runs import ClassOf

@@ -4,8 +4,6 @@ Such a step changes only messages and budgets that no promise reads, so a promis
 does not know where a dead message is still in flight, so it tries wherever the receiver can be after the removal.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 

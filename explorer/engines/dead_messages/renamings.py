@@ -3,8 +3,6 @@
 A search with symmetry visits one state of each orbit, so it sees only a part of each node's state graph.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 from functools import cache
 from typing import Any

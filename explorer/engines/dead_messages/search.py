@@ -1,7 +1,5 @@
 """A search on the table engine that removes dead messages from its states."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Dead messages must be consumed before a late timeout or a deadlock. So the short
 shortest run. A breadth-first search that keeps all messages does, and it can stop at the depth of that run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

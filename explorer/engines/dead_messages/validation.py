@@ -8,8 +8,6 @@ With symmetry, the graphs, the removals and all corrections are closed under ren
 renamed receiver is asked whether it ignores the renamed message, because the test of symmetry never sees that delivery.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 

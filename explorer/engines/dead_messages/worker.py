@@ -1,7 +1,5 @@
 """Expands states without their dead messages."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Exact counts of the states in a diagram, and of the steps out of them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Any
 

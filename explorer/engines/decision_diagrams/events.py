@@ -5,8 +5,6 @@ satisfies a probe's conditions with a new value of the part that it reads, the m
 the answer becomes a further probe or an event. So handlers are called only on combinations that are reachable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from typing import Any, NamedTuple

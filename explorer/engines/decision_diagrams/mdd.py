@@ -3,8 +3,6 @@
 This is the Python interface of ``kernel.c``, which describes the data structures. It knows nothing about models.
 """
 
-from __future__ import annotations
-
 import ctypes
 import math
 import time

@@ -3,8 +3,6 @@
 Saturation is fast if the parts that an event touches are close together and low in the diagram.
 """
 
-from __future__ import annotations
-
 import random
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence

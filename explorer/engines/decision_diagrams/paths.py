@@ -5,8 +5,6 @@ the diagram of all states. If they are, one target state with few faults is chos
 states that lead to it. That path may be longer than the shortest.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from contextlib import suppress

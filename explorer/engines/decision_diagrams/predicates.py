@@ -5,8 +5,6 @@ same to all reads so far. This projects the set to a much smaller one of *views*
 evaluation reads something new, the projection is refined and all results are discarded.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial

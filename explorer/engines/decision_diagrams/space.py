@@ -1,7 +1,5 @@
 """The symbolic state space: reachability forwards and backwards, with the conditions on late timeouts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Verdicts on a symbolic state space. Each violation is confirmed by the reference semantics."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence, Set

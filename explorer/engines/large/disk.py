@@ -5,8 +5,6 @@ ends or the buffer is full, all earlier states are read once, sequentially, and 
 "Using magnetic disk instead of main memory in the Murφ verifier", CAV 1998). Nothing on disk is sorted or stored twice.
 """
 
-from __future__ import annotations
-
 import mmap
 import os
 import shutil

@@ -7,8 +7,6 @@ Rows must mean the same on all ranks, so all evaluate the same queries in the sa
 ever sent. Evaluations of properties are divided among the ranks, as their results are only bits.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress

@@ -4,8 +4,6 @@ A rank that needs the others' help, or has failed, sends a *call* instead of its
 next exchange, whichever that is. So no rank waits for one that will never arrive.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import pickle

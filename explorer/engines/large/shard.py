@@ -5,8 +5,6 @@ successors from rank 0 precede those from rank 1, and so on. An owner adds the r
 reports to each sender which were new; the senders then count them.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 from collections.abc import Sequence

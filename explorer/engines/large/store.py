@@ -1,7 +1,5 @@
 """A ``Store`` for breadth-first searches of any size: state numbers have 64 bits and are assigned in batches."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

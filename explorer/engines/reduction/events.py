@@ -7,8 +7,6 @@ An event is what a step means to each observer:
 - Otherwise the step itself. It is *loud*: it may matter later even if it changes nothing now, so it never waits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any, NamedTuple
 

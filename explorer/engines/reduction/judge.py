@@ -1,7 +1,5 @@
 """Evaluates one promise for the kernel, and checks by its recorded reads that the reductions preserve it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
 from functools import partial

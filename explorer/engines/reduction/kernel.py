@@ -1,7 +1,5 @@
 """Bindings for ``kernel.c``. The kernel runs commands, and sends queries back while it does."""
 
-from __future__ import annotations
-
 import ctypes
 import weakref
 from array import array

@@ -11,8 +11,6 @@ within the bound. The converse is false, as two nodes may halt: a run counts onl
 bound. ``docs/internals/reductions.md`` has the argument for late timeouts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from everyway.language.boundary import parts_of

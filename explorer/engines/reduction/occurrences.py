@@ -4,8 +4,6 @@ The search takes a move once for many states, and omits the steps that cannot ma
 distinct moves and messages, and only whether one is zero has the same meaning as in other searches.
 """
 
-from __future__ import annotations
-
 from everyway.explorer.control.statistics import Statistics
 from everyway.language.action import Action, Kind
 from everyway.language.semantics.resending import note_withheld

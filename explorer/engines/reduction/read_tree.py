@@ -4,8 +4,6 @@ Each call reads only a few of the fields that the function can read, and which o
 arguments that agree with a call on its reads give the same result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 
 from everyway.language.reads import Read

@@ -4,8 +4,6 @@ The search removes dead messages and renames its states, and treats resending an
 So each of its steps is renamed, and matched with a real step, after the steps that the search has left out.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product

@@ -4,8 +4,6 @@ The swaps of neighbours in each group generate all permutations. So it suffices 
 has used, and each image of one, commutes with each swap.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence

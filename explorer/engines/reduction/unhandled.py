@@ -4,8 +4,6 @@ To know that a message is dead, the search asks about every state that its recei
 its handler calls, although a handler typically rejects an old message after reading one field.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from operator import attrgetter
 

@@ -4,8 +4,6 @@ A walk that takes faults at a fixed rate spends its budgets early, and so never 
 protocol. The audit therefore takes a walk that avoids faults, and branches off it with a fault at all depths.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Chooses the engine for random walks and runs them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ and which step of that kind. A uniform choice among all steps would spend the fa
 many more ways to crash a node or lose a message than there are protocol steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

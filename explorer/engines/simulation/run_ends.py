@@ -5,8 +5,6 @@ further step is required, the walk is a complete run and can be judged. That is 
 some properties it is so earlier, because a crashed node need not restart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

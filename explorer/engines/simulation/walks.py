@@ -7,8 +7,6 @@ machine and engine, and for any number of walks. A walk that terminates is judge
 This module runs walks one at a time. ``table_walks.py`` runs many at once.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any

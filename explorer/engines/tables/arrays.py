@@ -1,7 +1,5 @@
 """Growing arrays, and hash sets of integer rows."""
 
-from __future__ import annotations
-
 import sys
 from array import array
 from collections.abc import Iterator

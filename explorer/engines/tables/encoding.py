@@ -1,7 +1,5 @@
 """Definitions shared by the encodings of protocols (``protocol.py``) and of shared variables (``shared.py``)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Any, NamedTuple
 

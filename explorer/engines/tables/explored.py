@@ -1,7 +1,5 @@
 """Access to the states of a table search: their worlds, the paths to them, and the steps between them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@
 compiler works. Every argument, and every field of a struct built here, has 64 bits.
 """
 
-from __future__ import annotations
-
 import ctypes
 import zlib
 from array import array

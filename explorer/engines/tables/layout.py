@@ -1,7 +1,5 @@
 """Row layout: how the value numbers of a state's parts are packed into 64-bit words."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

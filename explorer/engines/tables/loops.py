@@ -1,7 +1,5 @@
 """Runs the kernel loops that read the transition tables, and fills in the entries that they find missing."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Observer updates on tables: an observer is called once for all steps that agree on what it reads."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Search orders: breadth-first, depth-first, and beam search."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Evaluation of properties on blocks of states and steps. Results are cached; see ``property_cache.py``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 

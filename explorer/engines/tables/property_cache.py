@@ -7,8 +7,6 @@ A property with many misses is also *traced*: the reads of each single call are 
 later misses that agree on them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any

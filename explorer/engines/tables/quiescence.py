@@ -4,8 +4,6 @@ Both are bottom SCCs, which no step leaves. A state from which one run reaches a
 none. One that crosses the limit contains a state that was not expanded, so a run from each of these is enough.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -6,8 +6,6 @@ across many levels. The search expands them as one batch and keeps the prefix th
 prediction costs time, but cannot change a result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 

@@ -6,8 +6,6 @@ otherwise its writes are known. So it runs once for each combination of the valu
 A set or map with many values is split into its elements during the search; see ``elements/``.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence

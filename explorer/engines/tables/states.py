@@ -1,7 +1,5 @@
 """State storage: the visited states of a search, numbered in order of discovery."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple, Protocol
 
 import numpy as np

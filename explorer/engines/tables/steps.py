@@ -6,8 +6,6 @@ in the step order, u was found before t. The steps commute, even on a queue, so 
 Hence the earliest predecessor of a state never skips it: no state is missed, and traces are unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

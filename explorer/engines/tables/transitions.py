@@ -6,8 +6,6 @@ by calling the model when the first state needs it; such a pair of a lookup and 
 of *moves*. A move changes some parts, and then either completes a step or continues with another lookup.
 """
 
-from __future__ import annotations
-
 import operator
 import struct
 import weakref

@@ -4,8 +4,6 @@ A worker needs only the rows, and does not modify the search. So a block can be 
 rank can process any block.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Sequence
 from functools import partial

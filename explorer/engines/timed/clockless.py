@@ -7,8 +7,6 @@ duplicate of that original. So a pass covers all durations and any number of cop
 Nothing else counts: no run of this search need fit the durations, and its handlers need not run under them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any

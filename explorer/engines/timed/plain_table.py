@@ -1,7 +1,5 @@
 """Numbers the locations and the actions of a search in Python, for its ``StepGraph``."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from functools import cache
 

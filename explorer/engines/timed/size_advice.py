@@ -1,7 +1,5 @@
 """Says what has made a search over zones too large, and what to try."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from everyway.language.action import Kind

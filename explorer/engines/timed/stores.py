@@ -6,8 +6,6 @@ phases, but keeps every bound on the difference of two clocks that all runs obey
 violation or a goal that they reach counts only if an exact search finds a run to it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from enum import IntEnum
 from typing import cast

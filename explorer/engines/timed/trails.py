@@ -4,8 +4,6 @@ A *round* is a cycle of locations after which each clock has its old value, exce
 The same steps at the same intervals are possible again until one of these clocks meets one of its bounds.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from .location import Edge, Location, LocationGraph

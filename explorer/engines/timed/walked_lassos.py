@@ -4,8 +4,6 @@ Such a lasso is a run under the time bounds, however long its stem is. A search 
 a lock-out after an hour of heartbeats lies thousands of steps deep.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from itertools import groupby

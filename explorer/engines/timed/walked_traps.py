@@ -4,8 +4,6 @@ The search starts with all values of the clocks, and merges zones into hulls. So
 that gets there. If it is complete and has not met the goal or the boundary, the location is a trap.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from functools import cache

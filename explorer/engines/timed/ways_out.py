@@ -4,8 +4,6 @@ The clock values that a prefix of the run allows form one zone. Each alternative
 separate search decides whether a violation is still reachable. So a way out is valid for any timing of the prefix.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The zone graph: the transition system whose states are locations with zones. Time has passed in each zone."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """The wording of slips: what the operands are, and what to write instead."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping, Sequence, Set, ValuesView
 from enum import Enum

@@ -1,7 +1,5 @@
 """Finds names in a protocol's ``assume(...)`` that are no promises."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys

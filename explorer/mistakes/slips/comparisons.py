@@ -1,7 +1,5 @@
 """Finds the conditions in some functions that test for a string or a field which does not exist, from their source."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Judges each condition that a promise evaluated by the recorded values of its operands."""
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Iterator, Set

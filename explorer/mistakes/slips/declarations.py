@@ -1,7 +1,5 @@
 """The notices about a model's declarations. They need no search, so they hold however far a search has come."""
 
-from __future__ import annotations
-
 from everyway.language.finding import Finding
 from everyway.language.transition_system import TransitionSystem
 

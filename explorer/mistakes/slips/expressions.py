@@ -1,7 +1,5 @@
 """What the form of an expression shows about all its values, whatever the state. No code of the model is run."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import inspect

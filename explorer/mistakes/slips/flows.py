@@ -5,8 +5,6 @@ methods by name alone. All that can only add sources. A value that goes where it
 library's function does, *escapes*, and may come back wherever a value has an unknown source.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

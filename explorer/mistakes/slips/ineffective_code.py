@@ -1,7 +1,5 @@
 """Finds code of a model or a promise that has no effect, from its source alone."""
 
-from __future__ import annotations
-
 import ast
 import copy
 import dataclasses

@@ -1,7 +1,5 @@
 """Kinds of values: two values of different kinds are never equal."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterator, Mapping, Set, ValuesView
 from enum import Enum

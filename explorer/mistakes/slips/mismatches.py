@@ -1,7 +1,5 @@
 """Decides whether two operands can never be equal, or one can never be an instance of a class."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import Enum, Flag
 from itertools import product

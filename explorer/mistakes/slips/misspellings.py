@@ -3,8 +3,6 @@
 Only near misses count, because any other name may exist with other parameters or in a variant.
 """
 
-from __future__ import annotations
-
 import ast
 import difflib
 import re

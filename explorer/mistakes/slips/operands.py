@@ -1,7 +1,5 @@
 """What is known about the values of an expression: those that it had, and whether it can have other kinds."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterable, Iterator, Mapping, Set, ValuesView

@@ -1,7 +1,5 @@
 """The parts of ``match`` statements: what each pattern is matched with, and the fields that a class lacks."""
 
-from __future__ import annotations
-
 import ast
 import dataclasses
 from collections.abc import Container, Iterator, Mapping

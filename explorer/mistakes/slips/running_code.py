@@ -1,7 +1,5 @@
 """Which functions a check runs. A model's code also has overridden methods, and promises that were not selected."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from types import FunctionType
 

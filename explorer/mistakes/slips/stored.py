@@ -1,7 +1,5 @@
 """What a model's code may store in its state, even if no state of the sample has it."""
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Which strings an expression may have in any protocol of a model's files, and whether it reads the state."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Collection, Iterable, Iterator

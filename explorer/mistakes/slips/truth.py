@@ -1,7 +1,5 @@
 """Finds expressions whose truth value is taken although it is always true."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from enum import Enum

@@ -1,7 +1,5 @@
 """Finds guards that test a method without calling it, as in ``if self.is_free:``, from the source alone."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterator, Mapping

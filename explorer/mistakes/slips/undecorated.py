@@ -1,7 +1,5 @@
 """Finds methods that were meant as handlers or actions, but lack a decorator and so never run."""
 
-from __future__ import annotations
-
 import dis
 from collections.abc import Iterable, Iterator
 from types import FunctionType

@@ -3,8 +3,6 @@
 They are found in the source, so a handler or a condition that no run has reached is examined too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Finds attributes of a model that look like settings of a check, such as ``faults``, but that nothing reads."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Collection, Iterator, Mapping
 from types import MemberDescriptorType

@@ -1,7 +1,5 @@
 """What a model's code can write to each field and shared variable."""
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Set

@@ -1,7 +1,5 @@
 """Decision diagrams as an engine."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The reduced search as an engine, also for a system with durations."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from everyway.explorer.check import Check

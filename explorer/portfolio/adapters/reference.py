@@ -1,7 +1,5 @@
 """The reference explorer as an engine."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from everyway.explorer.check import Check

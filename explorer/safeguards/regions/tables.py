@@ -1,7 +1,5 @@
 """A region on the table engine. It has tables of its own, without symmetry, so it serves a search of any engine."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any

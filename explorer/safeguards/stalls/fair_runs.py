@@ -1,7 +1,5 @@
 """Continues a wait without a loop: mostly by the fair step that has been put off longest."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

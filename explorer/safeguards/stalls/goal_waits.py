@@ -8,8 +8,6 @@ With ``heals_first``, a state in which a fair heal is enabled has no other step.
 partition, but the result covers only the partitions that heal within the original bound.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import reduce

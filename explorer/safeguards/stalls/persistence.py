@@ -4,8 +4,6 @@ A stall assumes that, and so does a timeout in a numbered cycle. A finite job us
 contains, so the counter must outlast the largest of them.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import suppress

@@ -6,8 +6,6 @@ same but for their numbers. It counts only if some replay has the same result: t
 lack of progress, or the error. If a step has vanished, or the replays reach their limit, it does not count.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import suppress

@@ -10,8 +10,6 @@ graph would let a long wait that ends hide another that grows.
 What a round needs is a set of bits: one for each class, followed by one for the goal and for each excuse.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple

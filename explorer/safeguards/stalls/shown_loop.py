@@ -1,7 +1,5 @@
 """Locates the loop in the run of a stall, for its picture. ``loops.py`` decides what repeats and what is fair."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import islice

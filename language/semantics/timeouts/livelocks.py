@@ -4,8 +4,6 @@ Late timeouts fire only in these states. If they fired only in quiescent states,
 client that keeps retrying a busy server, would postpone the timeouts of all other nodes forever.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections import defaultdict

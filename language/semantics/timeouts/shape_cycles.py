@@ -7,8 +7,6 @@ world depends neither on a bound nor on the worlds that were examined before.
 The sample cannot see that a job ends after 1,000 steps. ``ShapeCycle.lasts`` tests that with a long run.
 """
 
-from __future__ import annotations
-
 import random
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping

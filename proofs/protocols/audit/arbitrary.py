@@ -1,7 +1,5 @@
 """Arbitrary worlds of one instance: any value of a foreseen shape in each field, and any such messages in flight."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -7,8 +7,6 @@ but less hard, to run every operation within those lines, such as the second ope
 no sample may run a branch that the interpreter has not visited.
 """
 
-from __future__ import annotations
-
 import ast
 import itertools
 import random

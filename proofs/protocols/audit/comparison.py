@@ -1,7 +1,5 @@
 """Compares single states and steps of the reference semantics with the translation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from everyway.invariants import Property, PropertyKind

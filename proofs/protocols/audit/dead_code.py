@@ -5,8 +5,6 @@ that the interpreter wrongly skips. This check goes the other way. It also fails
 sample at hand.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import itertools

@@ -1,7 +1,5 @@
 """Turns a world of the reference semantics into a state of the translation."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Any

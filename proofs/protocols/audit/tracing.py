@@ -1,7 +1,5 @@
 """Records which lines and instructions of some source files run."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Collection, Hashable, Iterator
 from contextlib import contextmanager

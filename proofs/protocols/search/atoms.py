@@ -1,7 +1,5 @@
 """The atomic formulas from which lemmas are built. The costs were tuned on the library and on the tests' models."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence, Set
 from functools import cache

@@ -1,7 +1,5 @@
 """Checks induction on one finite instance with a SAT solver, and gives a counterexample or the lemmas used."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ state for some values of the variables, which decides the sign of each atom, and
 literal as the set of sampled cases in which it is true, that is a choice of sets whose intersection is empty.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import operator

@@ -1,7 +1,5 @@
 """Writes formulas about one finite instance as SMT-LIB over bit vectors, without quantifiers."""
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Literal

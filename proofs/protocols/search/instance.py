@@ -1,7 +1,5 @@
 """A transition system with a few nodes and small numbers, evaluated with NumPy on many states at once."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 import math

@@ -5,8 +5,6 @@ in all sampled states becomes a lemma. If there is none, the state becomes a sam
 dropped: a lazy form of Houdini.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Types of integers, such as terms and log positions. A lemma compares only numbers that the system relates."""
 
-from __future__ import annotations
-
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.cells import Symbol, TransitionSystem
 from everyway.proofs.protocols.trusted.terms import INT, Term

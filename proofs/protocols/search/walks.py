@@ -3,8 +3,6 @@
 Each walk favours other actions for a while, so that some get far (swarm testing).
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Turns z3's counterexample to the final check into a small step, so that it can be shown."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections.abc import Sequence

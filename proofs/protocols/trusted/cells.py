@@ -1,7 +1,5 @@
 """The vocabulary of a translation: the symbols that represent each field, and the transition system over them."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from functools import cache

@@ -4,8 +4,6 @@ Each query asks for a counterexample, and only "unsatisfiable" counts. So it is 
 which is all that this module does to make queries easier: it leaves out premises, and instantiates others.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial

@@ -8,8 +8,6 @@ A path is dropped only if its condition is certainly false (``Infeasible``), or 
 is recorded as a ``Failure``.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

@@ -4,8 +4,6 @@ A cardinality becomes an uninterpreted function, constrained by a few facts abou
 satisfies those facts, so "unsat" is always right. They are not complete, so z3 may find a model that does not exist.
 """
 
-from __future__ import annotations
-
 import itertools
 import time
 from collections.abc import Iterable, Iterator, Sequence

@@ -7,8 +7,6 @@ Formulas have Kleene's three values. ``maybe`` stands for a condition that is no
 so no simplification assumes that two occurrences agree. ``upper`` removes it.
 """
 
-from __future__ import annotations
-
 import itertools
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

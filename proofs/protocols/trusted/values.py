@@ -4,8 +4,6 @@ A value stands for one Python value for each assignment to the symbols and varia
 for any value, and a ``maybe`` in a collection for any number of members.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, Mapping

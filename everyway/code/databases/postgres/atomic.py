@@ -14,8 +14,6 @@ values.
 A table that has at most one row in every serial run needs no key.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Sequence

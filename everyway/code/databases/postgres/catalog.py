@@ -1,7 +1,5 @@
 """Detects and describes changes of a PostgreSQL catalog, independently of OIDs and of physical storage."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -5,8 +5,6 @@ the end of the input, and then removes them. This works even if the program and 
 everyway.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from typing import Any

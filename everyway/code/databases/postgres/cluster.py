@@ -1,7 +1,5 @@
 """Access to a PostgreSQL server: creates scratch databases, connects to them and only to them, and removes them."""
 
-from __future__ import annotations
-
 import atexit
 import json
 import multiprocessing.util

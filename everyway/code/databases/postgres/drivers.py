@@ -1,7 +1,5 @@
 """Driver-specific access to the adapter's connection: runs our own statements, and gets the server's messages."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import re

@@ -3,8 +3,6 @@
 The replacements are in ``pg_catalog`` itself, so every search path finds them. Each use raises an INFO message.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from everyway.code.databases.engine import FROZEN_TIME, Observations

@@ -5,8 +5,6 @@ that would outlast the database, even in dynamic SQL: roles, tablespaces, other 
 replication slots.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Scratch databases: a template holds the schema, and each process loads and saves states in a copy of it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

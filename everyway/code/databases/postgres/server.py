@@ -1,7 +1,5 @@
 """A temporary PostgreSQL server, started from the installed programs and removed when this process exits."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

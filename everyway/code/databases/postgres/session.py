@@ -1,7 +1,5 @@
 """The adapter's connection to a scratch database: confined to it, unprivileged, and checked after each call."""
 
-from __future__ import annotations
-
 import inspect
 import json
 import re

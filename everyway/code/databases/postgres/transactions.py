@@ -1,7 +1,5 @@
 """Reconstructs the transactions of a connection from the log messages that the server sends it."""
 
-from __future__ import annotations
-
 import re
 
 from attrs import frozen

@@ -1,7 +1,5 @@
 """The contents of an SQLite database: its serialisation, compared by a canonical dump."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress

@@ -1,7 +1,5 @@
 """Runs an adapter on SQLite, in memory."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import sqlite3

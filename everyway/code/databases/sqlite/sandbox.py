@@ -1,7 +1,5 @@
 """Makes an SQLite connection deterministic, keeps it away from files, and records its transactions."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Intercepts requests where they enter an application, below all test clients, and sends them again in an actor."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from ..importing import when_imported

@@ -1,7 +1,5 @@
 """Shares caches in memory between the actors, as the cache server that each stands for would be."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import pickle

@@ -1,7 +1,5 @@
 """Django, below its test client, that of the REST framework, and WebTest."""
 
-from __future__ import annotations
-
 import functools
 import io
 import re

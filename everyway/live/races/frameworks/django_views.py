@@ -7,8 +7,6 @@ The test must make a new request for the call, and the view must not be a functi
 not raced if it raises, runs under another profiler, or does not receive the request, as ``form_valid`` does not.
 """
 
-from __future__ import annotations
-
 import dis
 import functools
 import inspect

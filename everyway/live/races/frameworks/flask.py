@@ -1,7 +1,5 @@
 """Flask, below its test client and WebTest."""
 
-from __future__ import annotations
-
 import functools
 import io
 import sys

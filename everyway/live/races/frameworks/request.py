@@ -1,7 +1,5 @@
 """What the frameworks have in common."""
 
-from __future__ import annotations
-
 import json
 import re
 import traceback

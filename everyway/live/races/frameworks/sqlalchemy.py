@@ -1,7 +1,5 @@
 """Makes SQLAlchemy behave in an actor as in production, whatever the test has done to roll its changes back."""
 
-from __future__ import annotations
-
 import sys
 from importlib import import_module
 from typing import Any

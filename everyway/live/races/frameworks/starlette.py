@@ -1,7 +1,5 @@
 """Starlette and FastAPI, below ``TestClient`` and httpx's ``ASGITransport``."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 from contextlib import suppress

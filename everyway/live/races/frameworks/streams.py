@@ -1,7 +1,5 @@
 """Notices writes in the body of a streamed response, which the client reads after the request has been recorded."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterable, AsyncIterator, Iterable, Iterator
 
 from .request import Exchange, Listener

@@ -1,7 +1,5 @@
 """The call of a Django view, taken from its frame so that it can be repeated."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import io

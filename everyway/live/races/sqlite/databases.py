@@ -1,7 +1,5 @@
 """The databases of PostgreSQL that stand in for those of SQLite. Each lives as long as its original would."""
 
-from __future__ import annotations
-
 import gc
 from itertools import count
 from pathlib import Path

@@ -5,8 +5,6 @@ checked on all engines if a module of the project has ``PRAGMA foreign_keys = ON
 connection has sent that pragma. Other pragmas are ignored. In Django, ``max_length`` is not enforced.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Iterator

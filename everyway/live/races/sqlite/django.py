@@ -1,7 +1,5 @@
 """Replaces SQLite in Django's ``DATABASES``."""
 
-from __future__ import annotations
-
 import functools
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Runs failed tests again on SQLite, to tell which of them fail only because of the switch."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Sequence

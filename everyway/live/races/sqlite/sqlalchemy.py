@@ -1,7 +1,5 @@
 """Lets SQLAlchemy's ``create_engine`` return an engine for PostgreSQL where the URL names SQLite."""
 
-from __future__ import annotations
-
 import functools
 import re
 import sys

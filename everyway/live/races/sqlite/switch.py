@@ -1,7 +1,5 @@
 """Installs the switch from SQLite to PostgreSQL."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

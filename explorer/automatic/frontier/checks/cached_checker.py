@@ -5,8 +5,6 @@ and the remaining fault budget is an ordinary part of the state. So one set of t
 enabled, serves all budgets: each check just starts from a state with another budget.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from typing import Any

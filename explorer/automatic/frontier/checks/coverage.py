@@ -1,7 +1,5 @@
 """Coverage of the automatic search: what happened in each check, and what happened in none of them."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """A check of the automatic search on an engine of the portfolio, instead of the shared tables."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, Protocol, runtime_checkable
 

@@ -4,8 +4,6 @@ A failed ``assert``, like any exception in a handler, ends the check that meets 
 is undecided, and the first witness decides a goal. An invariant that is always true is decided only by a full search.
 """
 
-from __future__ import annotations
-
 from attrs import evolve
 
 from everyway.explorer.check import Check

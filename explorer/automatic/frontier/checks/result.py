@@ -1,7 +1,5 @@
 """The result of one check, in a form that a worker process can return."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, NoReturn
 

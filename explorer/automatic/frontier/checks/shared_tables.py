@@ -1,7 +1,5 @@
 """The table engine as the automatic search runs it: on the tables of earlier checks, with a beam and a work limit."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """One check of the automatic search, as a task that can run in this process or in a worker."""
 
-from __future__ import annotations
-
 import gc
 import math
 import threading

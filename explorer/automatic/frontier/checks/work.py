@@ -4,8 +4,6 @@ Work is computed from the counts of each check, never from a clock or from the c
 ``explorer/control/prices.py`` has the prices.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Hashable
 

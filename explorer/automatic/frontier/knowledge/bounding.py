@@ -5,8 +5,6 @@ a violation is a run of the unbounded model at every level. So all results are f
 those without a run record a level, up to which they are valid. The report states the lowest level that it relies on.
 """
 
-from __future__ import annotations
-
 import copy
 import math
 from collections.abc import Iterable, Mapping

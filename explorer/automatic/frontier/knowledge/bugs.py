@@ -1,7 +1,5 @@
 """Which violations are bugs: those within the model's assumptions, and at its default parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from everyway.explorer.automatic.frontier.space.configurations import (

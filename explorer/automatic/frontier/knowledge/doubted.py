@@ -1,7 +1,5 @@
 """The results that are unconfirmed, or that rest on runs which leave the bound."""
 
-from __future__ import annotations
-
 from everyway.explorer.automatic.frontier.space.configurations import (
     Configuration,
 )

@@ -1,7 +1,5 @@
 """The results of the checks of an automatic search, and the order in which configurations include each other."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The extent of an automatic search: which faults and sizes it covered, and the next ones that it did not."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from typing import Any

@@ -4,8 +4,6 @@ Each check has had a small audit of its own. This one is larger, and uses a new 
 fault budgets, so it shares no cache with the checks. It does share their polls, which define the steps.
 """
 
-from __future__ import annotations
-
 from everyway.explorer.automatic.frontier.checks.work import WorkBudget
 from everyway.explorer.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited
 from everyway.explorer.control import prices

@@ -1,7 +1,5 @@
 """What the results so far imply for the configurations that were not checked."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from everyway.explorer.automatic.frontier.checks.coverage import MESSAGE_FAULTS

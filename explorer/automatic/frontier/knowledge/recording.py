@@ -1,7 +1,5 @@
 """Adds the result of a check to the evidence."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from attrs import evolve

@@ -1,7 +1,5 @@
 """Shrinks the violations that the automatic search has found by sampling, in their steps and in their bounds."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress

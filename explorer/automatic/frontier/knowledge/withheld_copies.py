@@ -1,7 +1,5 @@
 """Confirms the violations that ``decide`` has not tested for withheld copies: unreached goals, and new runs."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from attrs import evolve

@@ -3,8 +3,6 @@
 No choice here affects what a result means, and none depends on a clock.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Container, Iterator, Sequence
 from typing import NamedTuple

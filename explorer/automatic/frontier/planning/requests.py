@@ -1,7 +1,5 @@
 """A check that the plan asks for, and the history that says whether it is worth running."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The limits on the work of samples, which keep an infinite state space from taking the budget of the whole plan."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """What the stages of the plan know, and the requests that most of them make."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import time

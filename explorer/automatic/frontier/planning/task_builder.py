@@ -1,7 +1,5 @@
 """Turns a request into a task, with the reductions, probes and tests that are worth their cost in it."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 from everyway.explorer.automatic.frontier.checks.result import CheckResult

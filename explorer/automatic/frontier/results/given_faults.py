@@ -1,7 +1,5 @@
 """A violation under the faults that the user has named fails the automatic search, as it fails a single check."""
 
-from __future__ import annotations
-
 from attrs import evolve
 
 from everyway.explorer.automatic.frontier.climb import Climb

@@ -1,7 +1,5 @@
 """Merges the evidence of a search into its ``Frontier``."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 

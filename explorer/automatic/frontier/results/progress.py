@@ -1,7 +1,5 @@
 """The read-only view of a running search that a progress callback gets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from everyway.explorer.automatic.frontier.climb import Climb

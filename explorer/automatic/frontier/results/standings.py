@@ -1,7 +1,5 @@
 """Derives the result for each promise from the evidence of a search."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest
 

@@ -1,7 +1,5 @@
 """Why the automatic search has not decided a configuration."""
 
-from __future__ import annotations
-
 from everyway.explorer.automatic.frontier.climb import Climb
 from everyway.explorer.automatic.frontier.frontier import Ending
 from everyway.explorer.automatic.frontier.knowledge.doubted import rests_on_boundary, unfollowed_promises

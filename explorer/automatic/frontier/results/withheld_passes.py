@@ -1,7 +1,5 @@
 """The passes of the automatic search that a single check would withhold too, because of a bound."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from attrs import evolve

@@ -1,7 +1,5 @@
 """The axes of the automatic search: a model's parameters, and the budget of each fault that applies to it."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Collection, Iterator, Mapping, Sequence

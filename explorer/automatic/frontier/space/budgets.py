@@ -4,8 +4,6 @@ A larger budget allows every run of a smaller one, so a property that holds unde
 Restarts are the exception for liveness properties and deadlocks, because a restart can also repair a run.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Configurations: the points at which the automatic search checks a model, and how they relate to each other."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from functools import cached_property
 from typing import Any

@@ -1,7 +1,5 @@
 """Recognises the parameters that are durations. Another duration is another design, and no larger instance."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from attrs import astuple

@@ -3,8 +3,6 @@
 What a promise may read is guessed from its source, to plan the checks, and corrected by the reads that they record.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate

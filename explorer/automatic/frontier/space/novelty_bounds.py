@@ -4,8 +4,6 @@ Raising everything at once fails: nearly every state then needs new calls of the
 A deep bug usually needs more of one or two things, so each choice raises only a few.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ The unit is an attempt: one search with a fixed amount of work. Its result depen
 run in any process.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping
 

@@ -1,7 +1,5 @@
 """The key under which a journal stores the result of a check."""
 
-from __future__ import annotations
-
 import ast
 import math
 import re

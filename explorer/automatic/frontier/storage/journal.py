@@ -5,8 +5,6 @@ takes each result from the journal. Checks that found a violation run again, bec
 Results that the plan does not ask for, such as those of an earlier release, are added as evidence.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ Up to format 12, a Boolean parameter without ``more=`` has an axis. The formats 
 that was given, no axis for copies, and ``narrows`` axes in ascending order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

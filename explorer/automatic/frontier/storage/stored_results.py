@@ -1,7 +1,5 @@
 """Converts the result of a check to and from its line in a journal, which has no runs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from fractions import Fraction
 from typing import Any

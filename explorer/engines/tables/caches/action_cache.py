@@ -1,7 +1,5 @@
 """Caches the results of actions on shared variables, so that the checks of symmetry and purity repeat no call."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, NamedTuple, cast
 

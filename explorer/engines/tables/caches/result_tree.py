@@ -7,8 +7,6 @@ Invariant: the path to a result tests at least the fields that its call has read
 the number of hits, so nothing depends on a property reading in the same order each time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from operator import itemgetter
 from typing import NamedTuple

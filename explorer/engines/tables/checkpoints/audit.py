@@ -4,8 +4,6 @@
 such as when late timeouts fire and the results of properties. It needs only the stored states.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 

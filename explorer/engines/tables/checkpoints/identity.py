@@ -1,7 +1,5 @@
 """The identity of a stored search: its model, bounds, promises and symmetry, and how two identities are compared."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from pathlib import Path

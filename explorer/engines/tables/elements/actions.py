@@ -8,8 +8,6 @@ An entry is valid for all states whose elements were known when its action's loo
 occurs, the actions that it could affect get new lookups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import cache, partial

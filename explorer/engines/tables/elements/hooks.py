@@ -4,8 +4,6 @@ A *filter* is a copy of a loop's conditions, as a function of the element. It is
 that may be absent. An element that it rejects would have no effect, so whether that is present is never read.
 """
 
-from __future__ import annotations
-
 import builtins
 from collections import defaultdict
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ An *entry* ``(key, value)`` is one element. If the value is a set, each of its *
 ``(key, member, None)``, and the entry holds the empty set. It is left out if that is the map's default.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, ItemsView, Iterable, KeysView, Mapping, ValuesView
 from operator import itemgetter
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Evaluates properties on split variables, so that ``language/recording.py`` records each element as a cell."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import repeat

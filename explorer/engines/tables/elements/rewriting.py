@@ -5,8 +5,6 @@
 function without source is left as it is; its loops then read every element.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Decides during a search which variables to split, and when splitting does not pay."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from types import FunctionType
 

@@ -7,8 +7,6 @@ Element parts are appended to the variable layout as further cells, whose keys c
 reduction permutes them like any other cell.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any
 

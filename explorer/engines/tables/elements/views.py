@@ -1,7 +1,5 @@
 """Lazy views that stand in for a split ``frozenset`` and read only the elements that an operation needs."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NoReturn
 

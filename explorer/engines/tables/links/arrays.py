@@ -5,8 +5,6 @@ copies pile up stays small. A queue lists its runs from the oldest to the newest
 sorted like ``Bag.deliverable``. Values are numbered in the order in which they occur.
 """
 
-from __future__ import annotations
-
 import ctypes
 from array import array
 from bisect import bisect_right

@@ -9,8 +9,6 @@ Whether a value is long depends only on that value. So the moves that a state ta
 on what earlier searches have left in the tables.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import NamedTuple

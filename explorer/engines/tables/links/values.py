@@ -1,7 +1,5 @@
 """The values of a bag or a queue as ``Link`` objects, which are built only when something reads them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 from typing import overload

@@ -4,8 +4,6 @@ The result is that of ``Symmetry.check_act``. Here each pair of a cell and a val
 once, so that a call, and each of its outcomes, is a tuple of integers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any

@@ -5,8 +5,6 @@ tried in the kernel. If there are too many, the ties are resolved by individuali
 canonisation (McKay & Piperno, "Practical graph isomorphism, II", Journal of Symbolic Computation 60 (2014), section 2).
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections import Counter

@@ -4,8 +4,6 @@ Each value is renamed only by swaps of neighbouring nodes. Its image under any o
 these. Images have a numbering of their own, because they must not widen the rows or enter the journal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ A function is symmetric on an orbit if it commutes with each generator of the gr
 renamings per member and group, however many permutations there are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Permutations of interchangeable nodes, and their effect on worlds, actions, parts and reads."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial

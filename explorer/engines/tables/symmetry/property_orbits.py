@@ -4,8 +4,6 @@ A *view* is a distinct combination of the values that a property reads. Each vie
 evaluated once, as it would be without symmetry reduction.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import cache, partial

@@ -5,8 +5,6 @@ scalarset type to guarantee symmetry, so every call of a handler, action or obse
 and must give the permuted result.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 import random

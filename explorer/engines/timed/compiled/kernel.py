@@ -1,7 +1,5 @@
 """Bindings for ``kernel.c``, which documents the records and the functions."""
 
-from __future__ import annotations
-
 import ctypes
 import weakref
 from array import array

@@ -1,7 +1,5 @@
 """What the timers of failure detectors depend on besides their own node: which peers are down, paused or cut off."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from everyway.explorer.engines.tables.arrays import GrowingArray, RowSet

@@ -3,8 +3,6 @@
 Forgetting the order of a collection is always sound: whatever then asks for a position gets ``Unknown``.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Hashable, ItemsView, Iterable, KeysView, Sequence
 from enum import EnumType

@@ -4,8 +4,6 @@ Symbolic values are immutable, so a change is read as an assignment of a new val
 if nothing else refers to the old value, and whatever is not shown to be such a case is refused.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Iterator, Sequence

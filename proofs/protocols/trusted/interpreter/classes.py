@@ -4,8 +4,6 @@ A record is built from its fields, equals another if all fields do, is always tr
 method could change that, so a class is refused unless each of them is generated or known to be harmless.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import inspect
 import sys

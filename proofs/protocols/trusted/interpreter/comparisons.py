@@ -3,8 +3,6 @@
 Each formula is exact, except where it has a ``maybe``. Only ``truth``, ``decides`` and ``require`` branch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, ItemsView, ValuesView
 from functools import cache
 from typing import Any

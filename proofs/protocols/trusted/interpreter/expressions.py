@@ -1,7 +1,5 @@
 """Expressions and assignment targets. Operands are evaluated in Python's order, since any of them may branch."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ Only the text of a string or an integer is modelled. Any other is unknown, but m
 ``__str__``, ``__repr__`` or ``__format__``. Those methods are interpreted for their exceptions alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from enum import Enum
 from typing import Any

@@ -1,7 +1,5 @@
 """Local variables, local functions, and the ways to leave a block."""
 
-from __future__ import annotations
-
 import ast
 from typing import Any
 

@@ -4,8 +4,6 @@ Python hashes the members of sets and the keys of dicts, and everyway hashes sta
 the exception and do not branch: the path goes on as if there were none, which only adds executions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from everyway.proofs.protocols.trusted.paths import Paths

@@ -1,7 +1,5 @@
 """The interpreter as a whole: it connects the parts, and runs the bodies of functions."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator
 

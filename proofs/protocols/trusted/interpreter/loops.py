@@ -15,8 +15,6 @@ So if a loop changes variables, one more arbitrary iteration is explored for its
 any of the other items. The first iteration that really raises is among those, because none before it has raised.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 from operator import itemgetter

@@ -1,7 +1,5 @@
 """The names of a protocol's nodes, which are the strings that can range over a finite sort."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from attrs import Factory, define, frozen

@@ -4,8 +4,6 @@ Only what is listed here can be called: interpreted functions, the prelude, enum
 runs the model's code on real objects, and it refuses any other library.
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
 from collections.abc import Callable, Hashable, Iterator

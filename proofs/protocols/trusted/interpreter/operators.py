@@ -1,7 +1,5 @@
 """Python's operators, and the builtins that the prelude cannot define."""
 
-from __future__ import annotations
-
 import ast
 import itertools
 import math

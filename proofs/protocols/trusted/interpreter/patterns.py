@@ -1,7 +1,5 @@
 """The patterns of ``match`` statements."""
 
-from __future__ import annotations
-
 import ast
 
 from everyway.proofs.protocols.trusted.values import Record, Unknown, Value, as_tuple, is_atom

@@ -6,8 +6,6 @@ These functions never run as plain Python. The tests of the interpreter compare 
 all types.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import itertools
 import math

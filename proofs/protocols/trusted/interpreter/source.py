@@ -1,7 +1,5 @@
 """The syntax trees of the model's functions, and which of their locals may be changed in place."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """Statements. One that is not listed here is refused."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Calls a handler. Where ``language.semantics.behaviour`` would reject its result, the path ends with an exception."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Mapping
 

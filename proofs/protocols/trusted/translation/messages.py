@@ -7,8 +7,6 @@ A message that the network may duplicate stays in flight forever. Any other is c
 removes it only if there is exactly one.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from attrs import evolve

@@ -4,8 +4,6 @@ An *owner* is the sort of a family, or the name of a node that exists at every s
 promises are added as further owners later.
 """
 
-from __future__ import annotations
-
 from operator import itemgetter
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Translates promises, and the world and the observers that they read."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping
 from functools import partial

@@ -6,8 +6,6 @@ out.
 Dropping a fact or an initial condition only allows more states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ and ``translation`` then applies it and discards all results. So the final resul
 confirmed every assumption for arbitrary states.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Hashable
 from functools import partial

@@ -5,8 +5,6 @@ Timeouts fire at any time, which includes the times at which they really do. A s
 left out, unless an observer or a promise about steps watches it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 import attrs

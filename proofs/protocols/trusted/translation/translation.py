@@ -1,7 +1,5 @@
 """The translation as a whole: it explores the promises and every step until the vocabulary suffices for all of them."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Collection, Sequence
 from functools import partial

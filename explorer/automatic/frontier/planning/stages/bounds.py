@@ -1,7 +1,5 @@
 """The stages that raise the bound on the growing parts, and repeat the checks whose passes rest on it."""
 
-from __future__ import annotations
-
 from attrs import evolve
 
 from everyway.explorer.automatic.frontier.knowledge.bounding import RISES, UNBOUNDED

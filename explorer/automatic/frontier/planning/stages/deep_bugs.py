@@ -1,7 +1,5 @@
 """The stages that look for bugs too deep for a complete search or a sample: by novelty, and by rounds."""
 
-from __future__ import annotations
-
 import math
 
 from everyway.explorer.automatic.frontier.knowledge.bounding import UNBOUNDED

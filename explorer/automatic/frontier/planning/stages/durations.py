@@ -1,7 +1,5 @@
 """The table of a model with durations. A search over zones keeps nothing for the next, so each try is a long one."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from itertools import takewhile
 

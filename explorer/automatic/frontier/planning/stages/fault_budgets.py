@@ -1,7 +1,5 @@
 """The stages that raise the cells of the table from one fault to many."""
 
-from __future__ import annotations
-
 import itertools
 
 from everyway.explorer.automatic.frontier.checks.work import work_of

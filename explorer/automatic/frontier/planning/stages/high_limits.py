@@ -1,7 +1,5 @@
 """Tests the probe's guess that a counter is endless, before any bound is chosen. It may only have a high limit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from everyway.explorer.automatic.frontier.knowledge.evidence import Evidence

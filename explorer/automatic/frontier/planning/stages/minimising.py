@@ -1,7 +1,5 @@
 """The checks that follow a violation at once, in any stage, to find the fewest faults that it needs."""
 
-from __future__ import annotations
-
 from attrs import evolve
 
 from everyway.explorer.automatic.frontier.knowledge.implications import breaks_beyond_bound

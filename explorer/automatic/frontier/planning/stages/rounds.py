@@ -1,7 +1,5 @@
 """The searches by rounds, for a model whose complete searches stop short of its later terms, views or ballots."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from attrs import evolve

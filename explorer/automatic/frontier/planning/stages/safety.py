@@ -1,7 +1,5 @@
 """The stages that decide the safety promises ahead of progress under faults, mostly by the reduced search."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from attrs import evolve

@@ -1,7 +1,5 @@
 """The stages that sample: beam searches, which find most bugs long before a complete search does."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable
 from functools import partial

@@ -1,7 +1,5 @@
 """The stages that search the instances next to the default, where most bugs that it hides are shallow."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterable, Sequence

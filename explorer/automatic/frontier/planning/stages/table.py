@@ -1,7 +1,5 @@
 """The stages that decide the cells of the table by complete searches."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterable
