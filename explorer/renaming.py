@@ -7,7 +7,6 @@ states.
 
 import dataclasses
 import hashlib
-import inspect
 import re
 from collections.abc import Callable, Hashable, Mapping
 from enum import Enum
@@ -17,6 +16,7 @@ from typing import Any
 
 import attrs
 
+from everyway.inspection.type_hints import signature_of
 from everyway.language.copying import with_fields
 from everyway.language.purity.equality import difference_of
 
@@ -194,7 +194,7 @@ def _is_record(kind: type) -> bool:
 @cache
 def _has_plain_constructor(kind: Any) -> bool:
     taken = {declared.name for declared in dataclasses.fields(kind) if declared.init}
-    return inspect.signature(kind).parameters.keys() == taken
+    return signature_of(kind).parameters.keys() == taken
 
 
 def _fields_of(value: Any) -> tuple[str, ...]:

@@ -47,7 +47,10 @@ _MAX_TIME_CHARACTERS = 9
 """The length of a time that fits on one line below the number of a step."""
 STORY_WIDTH = 324.0
 """The width of the column of step descriptions."""
-CHIP_SIZE, LABEL_SIZE, STORY_SIZE, SMALL_SIZE = 12.0, 11.5, 12.5, 11.0
+CHIP_SIZE = 12.0
+LABEL_SIZE = 11.5
+STORY_SIZE = 12.5
+SMALL_SIZE = 11.0
 CHIP_HEIGHT = 22.0
 """The height of a chip."""
 MIN_CHIP_GAP = 6.0

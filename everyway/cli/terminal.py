@@ -188,7 +188,8 @@ def printing_one_json_value() -> Iterator[None]:
     if _held_json is not None:  # one command runs another
         yield
         return
-    _held_json = held = []
+    held: list[tuple[Any, bool]] = []
+    _held_json = held
     try:
         yield
     finally:

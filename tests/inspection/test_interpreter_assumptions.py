@@ -28,7 +28,7 @@ READERS = {
         """
         code.captions code.databases.nondeterminism code.facade code.programming_errors code.retrying
         code.runtime.event_loop code.runtime.execution code.runtime.sandbox code.service_call code.state.snapshot
-        code.task_sets counterexamples.values.invocation executors.local explorer.control.interrupts
+        code.task_sets counterexamples.values.invocation explorer.executors.local explorer.control.interrupts
         explorer.control.stuck_calls explorer.control.unraisable explorer.control.watchdog inspection.inputs
         inspection.interception inspection.loading inspection.name_clashes inspection.ownership inspection.places
         inspection.settings language.deadlines.value language.node

@@ -88,6 +88,7 @@ class CheckTemplate:
         """
         options: Any = dict(self.options)
         if self.base is not None:
+            assert faults is not None  # only a check of a protocol is a base
             system = self.base.system.replace(faults=faults, **options)
             return evolve(self.base, system=system, search="bfs", spill=None, stop_when_decided=True)
         check = Check.of(model, self.properties, faults=faults, stop_when_decided=True, **options)
