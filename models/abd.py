@@ -9,8 +9,6 @@ writers as in Lynch & Shvartsman, "Robust emulation of shared memory using dynam
 broadcasts" (1997). Tags are unbounded, as in the first protocol of the 1995 paper.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Any, ClassVar

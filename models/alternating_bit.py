@@ -9,8 +9,6 @@ Bartlett, Scantlebury & Wilkinson, "A note on reliable full-duplex transmission 
 (1969).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, ClassVar
 

@@ -3,8 +3,6 @@
 By Gilbert & Lynch (2002) none is if partitions can occur, while some are on a connected network.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from typing import Any

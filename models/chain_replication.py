@@ -10,8 +10,6 @@ section 3. Servers are fail-stop, the master detects their failures and does not
 FIFO.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Iterator
 from enum import Enum

@@ -9,8 +9,6 @@ Tanenbaum & van Steen, "Distributed systems" (2007), section 1.4 and chapter 8; 
 "Lessons from giant-scale services" (2001), for graceful degradation, in ``LoadShedding``.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable
 from fractions import Fraction

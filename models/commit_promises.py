@@ -1,7 +1,5 @@
 """The promises that two-phase and three-phase commit share."""
 
-from __future__ import annotations
-
 from attrs import evolve
 
 from everyway.invariants import Broken, Property, always_eventually, atomic_commit, broken

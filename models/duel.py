@@ -5,8 +5,6 @@ the model omits the numbers: the acceptor accepts a proposal only from the propo
 infinite run then becomes a cycle in a finite state space. With ``proposers=1`` there is no competitor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from enum import Enum
 from typing import Any

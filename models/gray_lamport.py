@@ -8,8 +8,6 @@ Gray & Lamport, "Consensus on transaction commit", ACM Transactions on Database 
 and appendix A.2, the module TwoPhase. It has 288 states for three resource managers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import ClassVar

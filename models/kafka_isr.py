@@ -11,8 +11,6 @@ epochs agree) and KIP-497 (the leader counts a pending member as in sync). The m
 leader and ISR.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, ClassVar
 

@@ -8,8 +8,6 @@ Lamport, "Time, clocks, and the ordering of events in a distributed system" (197
 totally", rules 1 to 5.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import Any, ClassVar

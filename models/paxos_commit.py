@@ -11,8 +11,6 @@ Gray & Lamport, "Consensus on transaction commit" (2006), sections 4.1 and 4.2 (
 messages for all instances); their TLA+ module PaxosCommit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import Any, ClassVar

@@ -12,8 +12,6 @@ inequality requires, but otherwise at any moment. A promise survives a crash, wh
 restart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import ClassVar
 

@@ -9,8 +9,6 @@ Ongaro, "Consensus: bridging theory and practice" (2014), chapter 4; the rule wa
 single-server membership changes" to the raft-dev list (2015).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import ClassVar
 

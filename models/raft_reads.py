@@ -7,8 +7,6 @@ Ongaro & Ousterhout, "In search of an understandable consensus algorithm" (exten
 Ongaro, "Consensus: bridging theory and practice" (2014), section 6.4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, ClassVar
 

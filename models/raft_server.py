@@ -10,8 +10,6 @@ broadcast. With ``refusals`` it also learns it from replies, as in figure 2, whi
 changes no verdict.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Any
 

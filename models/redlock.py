@@ -16,8 +16,6 @@ at an arbitrary moment, once. As in Redis's default configuration, keys are in m
 (--crashes 1:server --restarts 1) loses them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import Any, ClassVar

@@ -11,8 +11,6 @@ and partition tolerant at once. Links are FIFO, and a partition eventually heals
 given.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, ClassVar
 

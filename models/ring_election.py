@@ -9,8 +9,6 @@ processes" (1979). If all begin, 2n - 1 to n(n+1)/2 election messages are sent, 
 harmonic number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import Any, ClassVar

@@ -7,8 +7,6 @@ visible: a saga is eventually atomic, and not isolated.
 Garcia-Molina & Salem, "Sagas" (1987), sections 2 and 5 (backward recovery; the log of the saga is on disk).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from itertools import pairwise

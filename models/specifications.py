@@ -3,8 +3,6 @@
 These are plain transition systems that protocols refine (``everyway.implements``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from attrs import field, frozen

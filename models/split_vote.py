@@ -10,8 +10,6 @@ the probabilities. A check considers every run, however unlikely, including one 
 forever.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import ClassVar
 

@@ -10,8 +10,6 @@ Helland, "Life beyond distributed transactions" (2007), section on tentative ope
 "Atomic distributed transactions: a RESTful design" (2014).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import Any, ClassVar

@@ -7,8 +7,6 @@ Gray, "Notes on data base operating systems" (1978), section 5.8.3; Bernstein, H
 "Concurrency Control and Recovery in Database Systems" (1987), section 7.4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from typing import ClassVar

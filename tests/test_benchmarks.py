@@ -1,7 +1,5 @@
 """What the benchmarks compare is the same: everyway and SPIN count the same states and transitions."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 import types

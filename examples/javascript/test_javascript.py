@@ -1,7 +1,5 @@
 """A JavaScript participant passes the tests generated from the model, and fails them if it forgets its vote."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

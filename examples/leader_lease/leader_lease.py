@@ -12,8 +12,6 @@ lease is long enough to be granted.
 Gray & Cheriton, "Leases: an efficient fault-tolerant mechanism for distributed file cache consistency" (1989).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, ClassVar
 

@@ -4,8 +4,6 @@
 ``everyway explain 2pc FOLDER/1/*.jsonl`` reports whether the model allows what happened.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

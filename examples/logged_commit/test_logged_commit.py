@@ -1,7 +1,5 @@
 """Checks the real system's logs against the model."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Two protocols are compared by what breaks one of them and not the other."""
 
-from __future__ import annotations
-
 import math
 
 from attrs import frozen

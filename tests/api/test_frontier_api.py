@@ -1,7 +1,5 @@
 """``climb`` and ``assert_survives``: which faults a protocol survives, and which break it."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 from typing import Any

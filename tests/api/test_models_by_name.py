@@ -1,7 +1,5 @@
 """Every entry point takes a model's name, its variant and its parameters, as the command line does."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway import UsageError, check, climb, simulate

@@ -1,7 +1,5 @@
 """Every case of every claim has its expected result, and no released claim is missing."""
 
-from __future__ import annotations
-
 import importlib.util
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every claim's checks can fail: some mutant of its model changes the result."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import attrs

@@ -1,7 +1,5 @@
 """``everyway claims``: the table, the page and JSON."""
 
-from __future__ import annotations
-
 import json
 
 import attrs

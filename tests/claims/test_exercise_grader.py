@@ -1,7 +1,5 @@
 """Each exercise has a solution, and the grader rejects typical wrong answers."""
 
-from __future__ import annotations
-
 import textwrap
 from pathlib import Path
 

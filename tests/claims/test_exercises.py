@@ -1,7 +1,5 @@
 """``everyway exercises`` writes an exercise, grades it, and never overwrites it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

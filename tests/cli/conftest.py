@@ -1,7 +1,5 @@
 """Fixtures that run the program in this process or as a subprocess, and models to check."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

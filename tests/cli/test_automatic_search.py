@@ -1,7 +1,5 @@
 """``everyway check`` without bounds."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

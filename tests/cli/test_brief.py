@@ -1,7 +1,5 @@
 """``--brief`` prints short JSON for every outcome."""
 
-from __future__ import annotations
-
 import json
 import shlex
 

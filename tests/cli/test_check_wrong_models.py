@@ -1,7 +1,5 @@
 """A model that misbehaves: one clear error, code 2, and a traceback only for --debug."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """``everyway compare``: two protocols side by side."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Missing dependencies are reported before they are needed."""
 
-from __future__ import annotations
-
 import shutil
 
 from everyway.counterexamples.drawing import converters

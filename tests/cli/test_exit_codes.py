@@ -1,7 +1,5 @@
 """What a shell script sees: exit codes, and what goes to which stream."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

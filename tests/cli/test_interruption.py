@@ -1,7 +1,5 @@
 """Ctrl-C and SIGTERM stop a search at a consistent point; a second signal ends the program."""
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

@@ -1,7 +1,5 @@
 """``everyway mcp`` with a real client over stdio."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal

@@ -1,7 +1,5 @@
 """Parsing of options, parameters and model arguments, and the errors for invalid ones."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """``--invariant`` takes files and modules, also with ``--as-test`` and ``resume``."""
 
-from __future__ import annotations
-
 import json
 import runpy
 import sys

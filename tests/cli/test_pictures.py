@@ -1,7 +1,5 @@
 """``--diagram`` and ``--graph``: pictures in files, and what happens when they cannot be written."""
 
-from __future__ import annotations
-
 import os
 from xml.etree import ElementTree
 

@@ -1,7 +1,5 @@
 """``everyway resume`` continues a check, and never runs code that only the checkpoint names."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import signal

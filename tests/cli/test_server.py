@@ -1,7 +1,5 @@
 """The server of ``everyway explore`` expands states for its page, and refuses all other clients."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterator

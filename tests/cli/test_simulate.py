@@ -1,7 +1,5 @@
 """``everyway simulate`` reports random walks in the format of a check."""
 
-from __future__ import annotations
-
 import json
 import re
 import signal

@@ -1,7 +1,5 @@
 """``everyway strength``."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

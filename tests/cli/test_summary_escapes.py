@@ -1,7 +1,5 @@
 r"""Names, values and reasons may hold anything: what commands a terminal or hides is written out, as in "\x1b"."""
 
-from __future__ import annotations
-
 import json
 import unicodedata
 from xml.etree import ElementTree

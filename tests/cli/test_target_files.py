@@ -1,7 +1,5 @@
 """A model file is imported as Python would run it, and shadows no other module."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 

@@ -1,7 +1,5 @@
 """``everyway check`` with time bounds, and ``everyway timing``."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a check reports when its time limit ends it."""
 
-from __future__ import annotations
-
 import pytest
 from attrs import frozen
 from typer.testing import CliRunner

@@ -1,7 +1,5 @@
 """Scripted traces, one for each feature of a diagram. They test the drawing code without running a search."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Mapping
 

@@ -1,7 +1,5 @@
 """Builds a trace step by step, without running a system."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

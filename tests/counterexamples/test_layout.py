@@ -1,7 +1,5 @@
 """The layout has one row per step, and no text or chip overlaps another."""
 
-from __future__ import annotations
-
 import itertools
 from xml.etree import ElementTree
 

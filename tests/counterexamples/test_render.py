@@ -1,7 +1,5 @@
 """Every format can be saved without external programs, or the error says what to install."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import struct

@@ -1,7 +1,5 @@
 """The SVG picture contains all information of the trace, in every theme."""
 
-from __future__ import annotations
-
 import re
 from xml.etree import ElementTree
 

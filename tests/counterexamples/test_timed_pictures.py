@@ -1,7 +1,5 @@
 """The picture of a timed run has a rule for each time, and a bar for each timer of its race."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 from xml.etree import ElementTree

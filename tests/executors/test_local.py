@@ -1,7 +1,5 @@
 """How many worker processes there are, and that they do not outlive their parent."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Remote executors, tested with real Dask and MPI workers on this machine that cannot import the model."""
 
-from __future__ import annotations
-
 import importlib
 import json
 import pickle

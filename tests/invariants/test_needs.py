@@ -1,7 +1,5 @@
 """A reusable promise refuses a model that it cannot read, brings its observers, and says if it saw nothing."""
 
-from __future__ import annotations
-
 import pytest
 from attrs import frozen
 

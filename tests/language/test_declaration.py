@@ -1,7 +1,5 @@
 """A model's fields may have the same names as attributes of the language."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from attrs import frozen

@@ -1,7 +1,5 @@
 """A protocol's initial messages and its variants."""
 
-from __future__ import annotations
-
 import pytest
 from attrs import frozen
 from runs import offered, start

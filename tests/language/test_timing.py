@@ -1,7 +1,5 @@
 """The semantics of time, rule by rule: small protocols at exact times."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The examples in the README, the documentation and the docstrings run, and their figures are right."""
 
-from __future__ import annotations
-
 import doctest
 import importlib
 import re

@@ -1,7 +1,5 @@
 """docs/reference/json.md has every schema, and agrees with what the program prints."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -7,8 +7,6 @@ Each page has a file in ``expected/``, with a line for each of its commands, in 
 The line has the exit code and the command. After ``=>`` come the violated promises, which a lesson must list.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

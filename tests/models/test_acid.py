@@ -1,7 +1,5 @@
 """Two-phase commit gives atomicity, but isolation needs locks."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.language import at_most

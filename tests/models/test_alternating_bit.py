@@ -1,7 +1,5 @@
 """The alternating-bit protocol, and what each part of it is for."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.models import alternating_bit as abp

@@ -1,7 +1,5 @@
 """The bully algorithm and its assumptions."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.models import bully

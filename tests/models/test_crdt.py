@@ -1,7 +1,5 @@
 """CRDTs converge, and their variants do not."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

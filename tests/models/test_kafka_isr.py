@@ -1,7 +1,5 @@
 """Kafka's in-sync replicas keep acknowledged records, and the variants lose them."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.language import System, at_most

@@ -1,7 +1,5 @@
 """Lamport's mutual exclusion, and what each of its rules is for."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway import possible

@@ -1,7 +1,5 @@
 """Multi-Paxos chooses one command per slot, even with gaps in the log."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.models import multi_paxos

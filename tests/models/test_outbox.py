@@ -1,7 +1,5 @@
 """The transactional outbox, and the shortest counterexample of each variant."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway import Faults, Outcome, check

@@ -1,7 +1,5 @@
 """Paxos Commit: what two-phase commit promises, without its single point of failure."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.language import at_most

@@ -1,7 +1,5 @@
 """Each of Raft's rules is needed: omitting one violates a promise, with a known shortest counterexample."""
 
-from __future__ import annotations
-
 import pytest
 from attrs import frozen
 

@@ -1,7 +1,5 @@
 """Raft's single-server membership changes, and the rule that was added after publication."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.models.raft import leader_completeness

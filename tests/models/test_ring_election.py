@@ -1,7 +1,5 @@
 """Chang and Roberts' election on a ring: who wins, and with how many messages."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from itertools import permutations
 

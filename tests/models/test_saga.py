@@ -1,7 +1,5 @@
 """A saga is eventually atomic, but not isolated."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.language import at_most

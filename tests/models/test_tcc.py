@@ -1,7 +1,5 @@
 """TCC confirms or cancels all reservations, despite late, duplicated or lost messages."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.models import tcc

@@ -10,8 +10,6 @@ It exits with 1 if there is a difference. A seed gives the same system as long a
 Hypothesis stay the same.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import random

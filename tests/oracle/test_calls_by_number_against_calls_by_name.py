@@ -1,7 +1,5 @@
 """States identify calls by number. This compares them with a model in which each call has a unique name."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Merging histories with equal frames gives the same outcomes as keeping every history separate."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """Trace validation accepts the logs of random walks, and agrees with a naive search on corrupted logs."""
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of the integer-time oracle itself, on cases that were worked out by hand, and of its generator."""
 
-from __future__ import annotations
-
 import pytest
 from attrs import evolve
 from testkit.integer_time import IntegerTime, closure

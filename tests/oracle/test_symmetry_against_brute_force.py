@@ -1,7 +1,5 @@
 """With symmetry reduction, random protocols have one state per orbit, and the same verdicts and path lengths."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from hypothesis import event, reject

@@ -3,8 +3,6 @@
 All bounds are closed, so both reach the same worlds, and in as many steps (Henzinger, Manna & Pnueli 1992).
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Mutants of lemmas: with a premise removed, the conclusion negated, or variables swapped."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from everyway.proofs.language import Conjunct, Formula

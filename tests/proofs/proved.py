@@ -1,7 +1,5 @@
 """Cached proofs of the built-in theories, shared by all tests."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from everyway.proofs.catalogue import theorem, theory_variant

@@ -1,7 +1,5 @@
 """A theory that uses every language feature, with strategies for random formulas and structures."""
 
-from __future__ import annotations
-
 import itertools
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Blame: the present or missing tuples that determine a formula's truth value."""
 
-from __future__ import annotations
-
 import pytest
 from testkit.small_vocabulary import WORLD, Node, Rank, a, b, done, has, likes, m, n
 

@@ -1,7 +1,5 @@
 """Counterexamples to induction are minimal, deterministic, and confirmed by direct evaluation."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

@@ -1,7 +1,5 @@
 """The manual's page on theories: its examples run, and its table is correct."""
 
-from __future__ import annotations
-
 import re
 import sys
 import types

@@ -1,7 +1,5 @@
 """Bit-parallel evaluation agrees with direct evaluation and with z3."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

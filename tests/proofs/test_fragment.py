@@ -1,7 +1,5 @@
 """Which theories are in the decidable fragment."""
 
-from __future__ import annotations
-
 import pytest
 from endless import Endless
 

@@ -1,7 +1,5 @@
 """Houdini finds lemmas that prove the goals, and keeps no candidate that is not inductive."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 

@@ -1,7 +1,5 @@
 """The picture of a counterexample to induction: two states, the step between them, and the violation in red."""
 
-from __future__ import annotations
-
 import re
 import xml.etree.ElementTree as ElementTree
 

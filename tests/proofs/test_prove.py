@@ -1,7 +1,5 @@
 """``everyway prove``: the list of theorems, proofs, counterexamples to induction, and unknown results."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """``everyway bridge``, and the refinement checks and lemma inference of ``everyway prove``."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Timing regions: their formulas, and agreement with the timed search at points inside and outside."""
 
-from __future__ import annotations
-
 import itertools
 from fractions import Fraction
 from typing import Any

@@ -1,7 +1,5 @@
 """A query that z3 cannot decide is unknown, whatever the reason."""
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

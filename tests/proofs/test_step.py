@@ -1,7 +1,5 @@
 """A step applies its updates simultaneously, based on the state before, and changes nothing else."""
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     Formula,
     Function,

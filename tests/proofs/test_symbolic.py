@@ -1,7 +1,5 @@
 """Symbolic checking: the same verdicts and lengths as the reference explorer, and no verdict without a proof."""
 
-from __future__ import annotations
-
 import json
 import random
 from typing import Any

@@ -1,7 +1,5 @@
 """CAP: no strategy has all three properties, and those synthesised for any two pass the explorer's checks."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import random

@@ -1,7 +1,5 @@
 """assert_proved: what it returns, and what it says when it fails."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.proofs.theories.fencing import Fencing

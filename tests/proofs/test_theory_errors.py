@@ -1,7 +1,5 @@
 """Errors in a theory produce messages that say what to fix."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.proofs.language import (

@@ -1,7 +1,5 @@
 """Formulas: their text, their value in a structure, and their translation to z3."""
 
-from __future__ import annotations
-
 import itertools
 import random
 

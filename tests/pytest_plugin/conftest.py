@@ -1,7 +1,5 @@
 """Fixtures for running pytest inside pytest, with the installed plugin."""
 
-from __future__ import annotations
-
 import pytest
 
 import everyway.answer.explanation

@@ -1,7 +1,5 @@
 """pytest's output for a class decorated with ``conforms.to``."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

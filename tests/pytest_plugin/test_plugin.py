@@ -1,7 +1,5 @@
 """What a user of pytest sees when an assertion about a protocol fails."""
 
-from __future__ import annotations
-
 import re
 from xml.etree import ElementTree
 

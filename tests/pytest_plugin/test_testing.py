@@ -1,7 +1,5 @@
 """assert_holds and assert_violated: what they accept, and what they say when they fail."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway import Faults, Limits, System, UsageError, always, at_most

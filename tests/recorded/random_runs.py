@@ -1,7 +1,5 @@
 """Logs as a real system would write them, from random runs of a model."""
 
-from __future__ import annotations
-
 import json
 import random
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``everyway conform``."""
 
-from __future__ import annotations
-
 import json
 
 

@@ -1,7 +1,5 @@
 """Conformance tests: a correct implementation passes them, and each seeded bug fails at least one."""
 
-from __future__ import annotations
-
 import json
 import unittest
 

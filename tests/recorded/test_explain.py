@@ -1,7 +1,5 @@
 """``everyway explain``."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

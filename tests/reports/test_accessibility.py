@@ -1,7 +1,5 @@
 """axe-core finds no accessibility violations in the pages, on phones and desktops, in both themes."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Headless Chromium, driven over a pipe with the DevTools protocol, so that no library is needed."""
 
-from __future__ import annotations
-
 import base64
 import itertools
 import json

@@ -1,7 +1,5 @@
 """Compares each statement of a frontier with single checks of the fault budgets that it covers."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter
 from functools import cache

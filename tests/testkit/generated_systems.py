@@ -12,8 +12,6 @@ pasted into a test.
 Nearly all cases are finite and small. The others must be stopped by a limit (``SMALL``), not filtered out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any, ClassVar

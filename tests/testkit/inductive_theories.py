@@ -1,7 +1,5 @@
 """The theories and variants of the library that are expected to be proved."""
 
-from __future__ import annotations
-
 from everyway.proofs.catalogue import THEOREMS
 
 PROVABLE_VARIANTS = {("raft", "raises-term-on-restart")}

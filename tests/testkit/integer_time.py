@@ -9,8 +9,6 @@ not use ``everyway.language.time``, the checker's stopwatches or the timed engin
 test can negate it in a subclass.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import cache, cached_property

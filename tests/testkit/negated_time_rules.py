@@ -4,8 +4,6 @@ They measure the generator: a checker with the same mistake is caught only on th
 From the folder ``tests``, ``python -m testkit.negated_time_rules 500`` prints the share of such seeds for each rule.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Callable

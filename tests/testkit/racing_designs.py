@@ -1,7 +1,5 @@
 """Small designs with durations, whose counterexamples show a race, a long fault, or a choice that is put off."""
 
-from __future__ import annotations
-
 from attrs import frozen
 
 from everyway import (

@@ -4,8 +4,6 @@ An oracle may skip a case, for example one that is too large. It then counts its
 so that a change cannot silently leave it with nothing to compare. ``tried`` and ``seeded`` do that for their tests.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections import defaultdict

@@ -8,8 +8,6 @@ can fire, and not only whether it can.
 generator and seeds of its own, so the cases of the other two functions do not depend on it.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 import re

@@ -1,7 +1,5 @@
 """Sorts, symbols and variables for tests of formulas."""
 
-from __future__ import annotations
-
 from everyway.proofs.language import (
     Ordered,
     Relation,

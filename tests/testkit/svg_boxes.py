@@ -1,7 +1,5 @@
 """The positions of the texts and rectangles in an SVG picture."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from xml.etree import ElementTree

@@ -1,7 +1,5 @@
 """Promises for the random systems of `symmetric_systems`."""
 
-from __future__ import annotations
-
 from everyway import always, every_step, never, possible, recoverable
 from everyway.invariants import no_deadlock
 from testkit.symmetric_systems import Hello, SymmetricCase, Word

@@ -5,8 +5,6 @@ mentions, the node that it remembers, or all others. So states and messages cont
 symmetric in them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from functools import cache

@@ -4,8 +4,6 @@ The checker gets the model. The oracle in ``integer_time.py`` reads bounds and r
 does not depend on how the checker interprets ``@timeout`` and ``Timing``. ``print(case)`` gives a model file.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache, cached_property

@@ -9,8 +9,6 @@ From the folder ``tests``:
     python -m testkit.timed_comparison 17                  # one seed: prints its model, and then the differences
 """
 
-from __future__ import annotations
-
 import argparse
 from collections import Counter
 from collections.abc import Iterator

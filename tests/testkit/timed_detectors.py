@@ -5,8 +5,6 @@ and shares none of them. From the folder ``tests``, ``python -m testkit.timed_co
 with the checker.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from functools import cached_property

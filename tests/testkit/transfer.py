@@ -1,7 +1,5 @@
 """Two accounts and the transfers between them: a protocol that a duplicate breaks, for tests of several folders."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from attrs import frozen

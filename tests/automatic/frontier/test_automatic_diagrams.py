@@ -1,7 +1,5 @@
 """Decision diagrams in the automatic search."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

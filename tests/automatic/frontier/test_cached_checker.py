@@ -1,7 +1,5 @@
 """Checks on shared transition tables agree with independent single checks."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import pytest

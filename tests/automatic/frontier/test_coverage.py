@@ -1,7 +1,5 @@
 """The automatic search reports a fault as survived only if it occurred."""
 
-from __future__ import annotations
-
 import json
 import math
 import time

@@ -1,7 +1,5 @@
 """Every statement of a frontier agrees with explicit checks of all fault budgets that it covers."""
 
-from __future__ import annotations
-
 import math
 import random
 

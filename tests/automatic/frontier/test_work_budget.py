@@ -1,7 +1,5 @@
 """The work budget, the early end after a bug, and the safety limits."""
 
-from __future__ import annotations
-
 import math
 import random
 import time

@@ -1,7 +1,5 @@
 """The mutants of a model, and which of them its promises detect."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

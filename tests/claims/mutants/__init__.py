@@ -4,8 +4,6 @@ A mutant is a subclass of the claim's protocol or of one of its nodes. Each modu
 claims.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 import attrs

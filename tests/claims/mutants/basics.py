@@ -1,7 +1,5 @@
 """Mutants for the claims about leaders and workers, elections and clusters."""
 
-from __future__ import annotations
-
 from everyway import REMOVED
 from everyway.claims import basics
 from everyway.models.cluster import Cluster, DataClient, Split, StatefulLazy

@@ -1,7 +1,5 @@
 """Mutants for the claims about CAP and BASE."""
 
-from __future__ import annotations
-
 from attrs import evolve
 
 from everyway import REMOVED

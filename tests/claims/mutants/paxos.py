@@ -1,7 +1,5 @@
 """Mutants for the claims about Paxos."""
 
-from __future__ import annotations
-
 from everyway import REMOVED
 from everyway.models import duel
 from everyway.models.paxos import (

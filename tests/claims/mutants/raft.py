@@ -1,7 +1,5 @@
 """Mutants for the claims about Raft."""
 
-from __future__ import annotations
-
 import attrs
 
 from everyway import REMOVED

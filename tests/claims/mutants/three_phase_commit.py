@@ -1,7 +1,5 @@
 """Mutants for the claims about three-phase commit."""
 
-from __future__ import annotations
-
 from everyway import REMOVED
 from everyway.models.three_phase_commit import (
     LonelyParticipant,

@@ -1,7 +1,5 @@
 """Mutants for the claims about ACID and the transactional outbox."""
 
-from __future__ import annotations
-
 from everyway import REMOVED
 from everyway.models.outbox import Consumer, TwoDatabases
 

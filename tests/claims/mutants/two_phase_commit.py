@@ -1,7 +1,5 @@
 """Mutants for the claims about two-phase commit."""
 
-from __future__ import annotations
-
 from everyway import REMOVED
 from everyway.models import gray_lamport
 from everyway.models.three_phase_commit import Textbook

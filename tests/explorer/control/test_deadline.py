@@ -1,7 +1,5 @@
 """Work without stopping points is aborted."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import subprocess

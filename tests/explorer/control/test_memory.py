@@ -1,7 +1,5 @@
 """A search that reaches its memory limit says so, and names the part of the state that kept growing."""
 
-from __future__ import annotations
-
 import gc
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A function of the model that does not return is named."""
 
-from __future__ import annotations
-
 import sys
 
 from everyway.explorer.control.stuck_calls import CallSampler

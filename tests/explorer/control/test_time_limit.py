@@ -1,7 +1,5 @@
 """A search stops at its time limit and reports its results, even if the model's code hangs."""
 
-from __future__ import annotations
-
 import math
 import sys
 import threading

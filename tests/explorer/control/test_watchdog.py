@@ -1,7 +1,5 @@
 """Asynchronous exceptions are raised only where the interrupted code survives them."""
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import importlib

@@ -1,7 +1,5 @@
 """The edges between the visited states are those of the reference semantics."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway.explorer import Limits

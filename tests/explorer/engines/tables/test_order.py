@@ -1,7 +1,5 @@
 """A beam search visits a sample of each level, or the whole level if it fits into the beam."""
 
-from __future__ import annotations
-
 import pytest
 
 from everyway import Protocol, System

@@ -1,7 +1,5 @@
 """Symmetry: states that differ only in the names of interchangeable nodes count as one, and nothing else changes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import pairwise, permutations
 from typing import ClassVar

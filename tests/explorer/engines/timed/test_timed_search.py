@@ -5,8 +5,6 @@ a late "no": PreCommit reaches one participant after the shortest delay and the 
 then the abort take the longest too.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Under time bounds, the steps that avoid a violation are those of the reference semantics with digital clocks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest
