@@ -25,7 +25,7 @@ from everyway.language.semantics.timeouts.livelocks import LookaheadLimitError
 from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem, bounded_lookahead
 from everyway.language.world import World
-from everyway.support.naming import counted
+from everyway.support.naming import all_of, counted
 
 MAX_STATES, MAX_ARROWS = 100, 300
 """A larger space is not readable, and takes Graphviz long to lay out."""
@@ -71,7 +71,7 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
         GraphState(lines, Status.BAD if state in bad else Status.ORDINARY)
         for state, lines in zip(space, _labels(check, space, trace), strict=True)
     )
-    scope = f"{subject(check.system)}: all {counted(len(space), 'state')}"
+    scope = f"{subject(check.system)}: {all_of(len(space), 'state')}"
     conditions = check.system.conditions if isinstance(check.system, System) else ""
     legend = " ".join(_legend(trace, has_bad_states=bool(bad)))
     if trace is None or not trace.is_violation:

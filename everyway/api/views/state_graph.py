@@ -8,7 +8,7 @@ from everyway.counterexamples.drawing.stategraph import NotDrawable, save_graph
 from everyway.counterexamples.drawing.theme import ThemeName
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check
-from everyway.support.naming import counted
+from everyway.support.naming import all_of
 
 
 def save_state_graph(check: Check, trace: Trace | None, path: Path, theme: ThemeName) -> str:
@@ -25,4 +25,4 @@ def save_state_graph(check: Check, trace: Trace | None, path: Path, theme: Theme
         save_run_graph(trace, path, theme)
         advice = "" if check.time_mode.is_timed else "; to draw it all, check a smaller model"
         return f"only the states of this run, because {reason}{advice}"
-    return f"all {counted(len(graph.states), 'state')}, without symmetry and reductions"
+    return f"{all_of(len(graph.states), 'state')}, without symmetry and reductions"

@@ -14,7 +14,7 @@ from everyway.cli.command import command
 from everyway.cli.summary import STYLES, print_run
 from everyway.cli.terminal import console, say
 from everyway.language import UsageError
-from everyway.support.naming import counted
+from everyway.support.naming import all_of
 from everyway.support.output_files import write_file
 
 if TYPE_CHECKING:
@@ -93,7 +93,7 @@ def _check(asked: list[Exercise], out: Console) -> int:
         outcome = judged.report.outcome
         words = "not yet"
         if judged.is_solved:
-            words = f"solved: every promise holds in all {counted(judged.report.statistics.states, 'state')}"
+            words = f"solved: every promise holds in {all_of(judged.report.statistics.states, 'state')}"
         mark = f" {MARKS[outcome]}"
         say(out, f"{each.name}  {words}", "bold", lead=mark, lead_style=STYLES[outcome], column=3)
         if not judged.is_solved:
