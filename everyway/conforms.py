@@ -20,6 +20,8 @@ Two methods are optional:
 A method may omit trailing parameters, and may be ``async``.
 """
 
+from __future__ import annotations  # help() then shows public signatures without internal module paths
+
 import asyncio
 import inspect
 from collections.abc import Callable, Mapping

@@ -1,5 +1,7 @@
 """``everyway.role_diagram``: the state machine of each role, derived from a search."""
 
+from __future__ import annotations  # help() then shows public signatures without internal module paths
+
 from collections.abc import Callable, Iterable
 from typing import Any, Unpack
 

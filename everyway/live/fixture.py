@@ -1,5 +1,7 @@
 """The object behind the pytest fixture ``live``."""
 
+from __future__ import annotations  # help() then shows public signatures without internal module paths
+
 import os
 import reprlib
 import socket
