@@ -7,6 +7,7 @@ from xml.etree import ElementTree
 
 import pytest
 from attrs import frozen
+from testkit.shop import Store
 
 from everyway import Faults, Message, Node, Protocol, System, UsageError, choice, durable, on, role_diagram
 from everyway.explorer.engines.simulation.role_search import NodeStepSearch
@@ -232,3 +233,17 @@ def test_every_format_has_the_states(tmp_path):
 def test_a_modelled_network_and_the_state_of_a_variant_are_left_out():
     [member] = role_diagram(SplitBrain(heal=False), crashes=0).machines
     assert (member.states, member.unreached) == (("leads", "follows", "refuses"), ())
+
+
+def test_the_machine_of_a_process_with_workers_is_that_of_one_request():
+    [shop] = [
+        machine
+        for machine in role_diagram(Store(), crashes=0, state_field="doing").machines
+        if machine.fields == ("doing",)
+    ]
+    assert {(step.source, step.trigger, step.target) for step in shop.transitions} == {
+        ("doing = ''", "Buy", "read"),
+        ("read", "Stock", "write"),
+        ("read", "Stock", "doing = ''"),
+        ("write", "Written", "doing = ''"),
+    }
