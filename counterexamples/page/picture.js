@@ -64,13 +64,16 @@ function placeColumns(visited, steps) {
   const margin = hasWaysOut ? (narrow ? 30 : 56) : 6
   const specification = !narrow && !isOffTrace() && promise().specification.some(Boolean) ? 156 : 0
   const written = steps.flatMap((step) => step.writes).map((write) => widthOf(write, narrow ? 11 : 13, 650) + 22)
-  const variables = written.length ? Math.min(Math.max(narrow ? 70 : 110, ...written), available * 0.26) : 0
-  const right = margin + specification + variables + (repeatsAfter() !== null && !isOffTrace() ? 16 : 0)
-  // With many nodes, shrink the step descriptions first, and then scroll horizontally.
-  const widestName = Math.max(1, ...names.map((one) => widthOf(one, 100, 700)))
-  const least = narrow ? 47 : Math.max(82, widestName * 0.11 + 12), wanted = Math.min(330, available * 0.36)
-  const text = narrow ? 34 : Math.max(200, Math.min(wanted, available - right - least * names.length))
-  const column = Math.max((available - text - right) / Math.max(names.length, 1), least)
+  // With many nodes, shrink the step descriptions, the changes and the columns in this order, and then scroll.
+  const widestName = Math.max(1, ...names.map((one) => widthOf(one, 100, 700))), nameWidth = widestName * 0.11 + 12
+  const least = narrow ? 47 : Math.max(82, nameWidth), wanted = Math.min(330, available * 0.36), leastText = narrow ? 34 : 200
+  const fixed = margin + specification + (repeatsAfter() !== null && !isOffTrace() ? 16 : 0)
+  const leastVariables = narrow ? 70 : 110, spare = available - fixed - leastText - least * names.length
+  const variables = written.length ? Math.min(Math.max(leastVariables, Math.min(spare, Math.max(...written))), available * 0.26) : 0
+  const right = fixed + variables
+  const text = narrow ? leastText : Math.max(leastText, Math.min(wanted, available - right - least * names.length))
+  const share = (available - text - right) / Math.max(names.length, 1)
+  const column = share >= Math.max(68, nameWidth) ? share : Math.max(share, least)
   const grid = {
     narrow, text, margin, right, column, variables, hasWaysOut, size: narrow ? (column < 62 ? 10 : 11) : 12.5,
     width: text + right + column * names.length,
@@ -330,8 +333,12 @@ function stoppedIn(steps) {
 
 /** Return a short arrow that ends in mid-air for each group of messages that never arrive. */
 function stoppedOf(steps, grid) {
+  const arrows = withTracks(messagesIn(steps))
   return [...Map.groupBy(stoppedIn(steps), ([number]) => number).values()].flatMap((groups) => groups.flatMap(([number, sent, from, to, text, isLate, isIncidental], at, all) => {
-    const side = place[to] >= place[from] ? 1 : -1, x = grid.x(place[from]) + side * 7, stop = x + side * 34
+    const side = place[to] >= place[from] ? 1 : -1
+    const beside = arrows.filter((one) => one.from === from && one.side === side && one.sent <= number && one.end > sent)
+    const track = Math.min(Math.max(-1, ...beside.map((one) => one.track)) + 1, grid.narrow ? 3 : 4)
+    const x = grid.x(place[from]) + side * (7 + (grid.narrow ? 3 : 5) * track), stop = grid.x(place[from]) + side * 41
     const y = grid.below(number) - STOPPED_HEIGHT * (all.length - at - 0.4)
     // The label stands beyond the tip, or else on the side with more room, so that it never covers its arrow.
     const left = Math.min(stop - 10, x - 16), right = Math.max(stop + 10, x + 16)

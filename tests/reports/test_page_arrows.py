@@ -112,3 +112,13 @@ def test_overlapping_requests_keep_their_arrows(browser, tmp_path):
     arrows = [arrow.split()[1:5] for arrow in browser(ARROWS)]
     assert ["shop", "db", "3", "8"] in arrows
     assert ["shop", "db", "4", "5"] in arrows
+
+
+def test_a_run_of_four_nodes_fits_beside_the_panel_of_a_small_laptop(tmp_path):
+    data, space = run_page.page_data(check(Store()))
+    path = tmp_path / "run.html"
+    path.write_text(as_html(data | space.tables()), encoding="utf-8")
+    with Browser(1100, 800) as small:
+        small.open(path)
+        assert small("document.querySelector('.writes-head') !== null")
+        assert not small("document.getElementById('run').classList.contains('scrolls')")
