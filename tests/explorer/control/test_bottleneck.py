@@ -7,7 +7,7 @@ import pytest
 from attrs import evolve, frozen
 from testkit.counters import Counter
 
-from everyway import Limits, Node, Protocol, Shared, System, action, always, check, choice, each
+from everyway import Limits, Message, Node, Protocol, Shared, System, action, always, check, choice, each, on
 from everyway.cli.progress import ADVICE_SECONDS, progress
 from everyway.explorer import Statistics
 from everyway.explorer.control import bottleneck
@@ -91,3 +91,39 @@ def test_the_statistics_name_a_violated_promise(limit, is_violated):
     dim = always(lambda now: now.level[0] <= limit, name="dim")
     statistics = TableSearch(Lamps(), [dim]).run().statistics
     assert statistics.violated == (("dim",) if is_violated else ())
+
+
+@frozen
+class Numbered(Message):
+    number: int
+
+
+@frozen
+class Sender(Node):
+    sent: int = 0
+
+    @choice
+    def send_next(self):
+        return self.become(sent=(self.sent + 1) % 3).send("B", Numbered(self.sent))
+
+
+@frozen
+class Receiver(Node):
+    @on(Numbered)
+    def take(self):
+        return self.stay()
+
+
+class Streaming(Protocol):
+    def nodes(self):
+        return {"A": Sender(), "B": Receiver()}
+
+
+@pytest.mark.parametrize(("bound", "names_link"), [(None, True), ("messages=30", False)])
+def test_a_bound_on_messages_is_not_advised_again(monkeypatch, bound, names_link):
+    monkeypatch.setattr(bottleneck, "MIN_VALUES", 40)
+    reads_links = always(
+        lambda world: all(one.message.number >= 0 for one in world.in_flight()), name="valid"
+    )
+    found = check(Streaming(), [reads_links], bound=bound, max_states=600).statistics.bottleneck
+    assert (found is not None and found.is_link) == names_link
