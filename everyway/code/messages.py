@@ -160,6 +160,11 @@ class Result(_Exact):
     def __str__(self) -> str:
         return shown(self.value)
 
+    @property
+    def _label(self) -> str:
+        """The text in reports, where "The network loses none" would say the opposite of what happened."""
+        return "answer None" if self.value is None else str(self)
+
     def _parts(self) -> tuple[str, list[str]]:
         return "", list(_leaves("", self.value))
 
