@@ -136,9 +136,9 @@ def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, na
 
 
 @pytest.mark.usefixtures("without_explanations")
-def test_a_checkpoint_that_names_the_former_class_of_the_textbook_variant_begins_again(everyway, stored):
+def test_a_checkpoint_that_names_the_former_class_of_the_textbook_variant_continues(everyway, stored):
     report = run(everyway, "resume", stored("0.18/renamed-class"))
-    assert "cannot be continued" in report["statistics"]["checkpoint_error"]
+    assert report["statistics"]["checkpoint_error"] is None
     words = "3pc --variant textbook --crashes 1 --property agreement"
     assert result(report) == result(run_fresh(everyway, *words.split()))
 
