@@ -6,7 +6,6 @@ import random
 from typing import TYPE_CHECKING
 
 from everyway.support.glyphs import has_symbols, runner_encoding
-lazy from everyway.counterexamples.terminal import Caption, TerminalDiagram
 
 if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace
@@ -18,6 +17,8 @@ COLUMNS = 72
 def plain_diagram(trace: Trace, message: str = "") -> str:
     """Return a run as ``everyway check`` prints it. Its caption is left out if the ``message`` above it has that."""
     state = random.getstate()
+    from everyway.counterexamples.terminal import Caption, TerminalDiagram
+
     random.setstate(state)  # importing rich draws a number, which would change those of later tests
     encoding = runner_encoding()
     ascii_only = not has_symbols(encoding)
