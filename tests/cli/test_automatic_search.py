@@ -27,8 +27,8 @@ def test_a_bug_is_reported_with_its_fewest_faults_and_its_counterexample(everywa
     result = everyway("check", transfer, "--within", "100s")
     assert result.exit_code == 1
     assert "✗ no money from nowhere: violated by 1 duplicate in 4 steps:" in result.stdout
-    assert ":22 self.euros > 0 is true: 1 > 0" in result.stdout
-    assert "bob receives deposit from ann: receive (:28)" in result.stdout
+    assert ":20 self.euros > 0 is true: 1 > 0" in result.stdout
+    assert "bob receives deposit from ann: receive (:26)" in result.stdout
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 
@@ -79,7 +79,8 @@ def test_combinations_are_listed_only_with_verbose(everyway, transfer):
     assert table in plain
     assert table in verbose
     assert ("covered up to" in plain, "covered up to" in verbose) == (False, True)
-    assert "not tried one-way link failures, lost disks: add --climb --cuts 1 --wipes 1" in verbose
+    untried = "one-way link failures, lost disks, process pauses"
+    assert f"not tried {untried}: add --climb --cuts 1 --wipes 1 --pauses 1" in verbose
 
 
 @pytest.mark.slow
