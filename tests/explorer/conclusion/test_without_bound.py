@@ -7,7 +7,7 @@ import pytest
 from attrs import frozen
 from testkit.overflowing_designs import Backlog, Job, Producer, Worker, overflows
 
-from everyway import Outcome, check, climb, on
+from everyway import Outcome, Timing, check, climb, on
 from everyway.api.recheck import recheck_command
 from everyway.testing import assert_holds, assert_survives
 
@@ -81,6 +81,8 @@ def test_the_command_for_a_fix_passes_only_if_the_bug_is_gone():
 @pytest.mark.slow
 def test_no_remedy_only_moves_the_overflow():
     report = check(Backlog(), bound={"producer.sent": 7})
-    for remedy in report.trace_with_remedies(report.verdicts[0]).remedies:
-        [(_, handler)] = remedy.change.keys
-        assert remedy.checked.low > 3 if handler == "produce" else remedy.checked.high < 2, remedy.text
+    [remedy] = report.trace_with_remedies(report.verdicts[0]).remedies
+    # A job that takes at most one period never adds to the backlog.
+    assert remedy.text == "Holds with finish from 1 to 2 s (now 1..3 s) while producer.sent ≤ 7."
+    remedied = check(Backlog(), bound={"producer.sent": 60}, timing=Timing(timeouts={"finish": "1..2s"}))
+    assert remedied.outcome is Outcome.HOLDS
