@@ -114,6 +114,12 @@ class RemoteExecutor(Executor):
             run_with_sources, sources_of(type(self.model)), pickle.dumps((fn, args, kwargs))
         )
 
+    def raise_if_disconnected(self) -> None:
+        """Raise ``ConnectionError`` if Dask has lost its scheduler. A result on its way then never arrives."""
+        client = getattr(self.executor, "_client", None)
+        if getattr(client, "status", None) == "closed":
+            raise ConnectionError("the Dask client has lost its scheduler")
+
 
 def sources_of(kind: type) -> Mapping[str, bytes]:
     """Return the source of each imported module in the model's project, by its relative path.

@@ -161,6 +161,8 @@ class Workers[Task, Result]:
             except TimeoutError:
                 if time.monotonic() >= deadline:
                     raise AbortedError from None
+                if isinstance(self._executor, RemoteExecutor):
+                    self._executor.raise_if_disconnected()
             except BrokenExecutor:
                 self._executor = None
                 return self._work(job.task, self._report)

@@ -92,6 +92,18 @@ def test_a_lost_scheduler_is_a_usage_error(cluster: Cluster) -> None:
         strength(TwoPhaseCommit(), within="300s", workers=cluster.address, on_progress=kill_scheduler)
 
 
+def test_no_search_waits_for_a_result_that_was_lost_with_the_scheduler(cluster: Cluster, monkeypatch) -> None:
+    """Dask never completes a future if the scheduler dies while the client fetches its result."""
+
+    def submit(executor, *_):
+        executor._client.close()
+        return Future()
+
+    monkeypatch.setattr("distributed.cfexecutor.ClientExecutor.submit", submit)
+    with pytest.raises(UsageError, match=r"the connection to the Dask scheduler at \S+ was lost"):
+        strength(TwoPhaseCommit(), within="60s", workers=cluster.address)
+
+
 def test_a_scheduler_without_workers_is_refused(cluster: Cluster) -> None:
     for worker in cluster.workers:
         worker.kill()
