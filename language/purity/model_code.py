@@ -367,7 +367,7 @@ class ModelCode:
         if get() is sys.modules:  # every import changes it, and it leads to all code of the process
             return
         if get() is UNSET and not is_written and space.get("__name__") == "everyway":
-            return  # the package imports each public name at its first use
+            return  # a lazy import adds its submodule to the package
         self._add_variable((id(space), name), by, where, get, may_be_rebound=is_written)
 
     def _add_class(self, kind: type) -> None:
