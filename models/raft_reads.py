@@ -122,10 +122,10 @@ class Reads(Observer):
 @always
 def reads_are_fresh(world: World) -> Any:
     """A read sees every entry that was committed before it started."""
-    stale = world.observer("reads").stale
-    if stale is None:
+    reads = world.observer("reads")
+    if not reads.finished or reads.stale is None:
         return True
-    server, shown, due = stale
+    server, shown, due = reads.stale
     return broken(
         f"{server} answered as of entry {shown}; it was asked after entry {due} was committed", server
     )
