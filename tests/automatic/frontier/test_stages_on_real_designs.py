@@ -28,21 +28,30 @@ FIRST_TO_DECIDE = {
     "any number of faults": (f"{PAIRS}/lock_order.py:Right", "raised"),
     "more faults": (f"{PAIRS}/endless_refusals.py:Right", "raised"),
     "larger sizes": ("benchmarks/mistakes.py:HalfIsMajority", "bugs"),
+    "the table": ("benchmarks/zab.py:EarlyAcknowledgement", "bugs"),
+    "pairs of sizes": ("benchmarks/famous_bugs.py:OneBallot", "bugs"),
+    "deep bugs": ("benchmarks/famous_bugs.py:Figure8", "bugs"),
+    "undecided neighbours": ("models/tcc.py:Tcc", "scope"),
 }
 """For a stage: a design, and the column of the benchmark in which the stage is the first to decide something there."""
-COSTLY = {"safety", "cheap cells", "probes", "larger sizes"}
+COSTLY = {
+    "safety",
+    "cheap cells",
+    "probes",
+    "larger sizes",
+    "the table",
+    "pairs of sizes",
+    "deep bugs",
+    "undecided neighbours",
+}
 WITHOUT_DESIGN = {
     "no narrowing",
     "a larger bound",
-    "the table",
     "undecided cells",
     "smaller bounds",
     "long runs",
     "more copies",
     "combinations",
-    "pairs of sizes",
-    "undecided neighbours",
-    "deep bugs",
     "the largest bound",
     "remaining cells",
     "undecided sizes",
