@@ -79,8 +79,8 @@ def test_combinations_are_listed_only_with_verbose(everyway, transfer):
     assert table in plain
     assert table in verbose
     assert ("covered up to" in plain, "covered up to" in verbose) == (False, True)
-    untried = "one-way link failures, lost disks, process pauses"
-    assert f"not tried {untried}: add --climb --cuts 1 --wipes 1 --pauses 1" in verbose
+    assert "not tried one-way link failures, lost disks: add --climb --cuts 1 --wipes 1" in verbose
+    assert "--pauses" not in verbose
 
 
 @pytest.mark.slow

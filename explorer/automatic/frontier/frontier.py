@@ -18,6 +18,7 @@ from everyway.language import Faults
 from everyway.language.faults import FAULTS, Scope
 from everyway.language.finding import Finding, assumption
 from everyway.language.semantics.bound import NO_BOUND, Bound
+from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.transition_system import TransitionSystem, fault_assumptions
 from everyway.support.naming import counted
 from everyway.support.printable import printable
@@ -409,7 +410,9 @@ class Frontier:
     @property
     def not_tried(self) -> tuple[str, ...]:
         """The kinds of faults that were left out, because they are tried only on request."""
-        on_request = (kind.name for kind in FAULTS.values() if kind.is_on_request)
+        on_request = [kind.name for kind in FAULTS.values() if kind.is_on_request]
+        if self.check.time_mode is not TimeMode.DURATIONS:  # a request for pauses would be refused
+            on_request.remove("pauses")
         has_progress = any(standing.property.kind in REPAIRABLE for standing in self.standings)
         tried = (*self.kinds, *(["cuts"] if self.has_tried_cut and not has_progress else []))
         return tuple(kind for kind in on_request if self.kinds and kind not in tried)

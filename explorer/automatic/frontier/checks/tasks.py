@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from attrs import evolve, field, frozen
 
 from everyway.explorer.automatic.frontier.space.novelty_schedule import Attempt
-from everyway.explorer.check import Check
+from everyway.explorer.check import Check, refuse_without_durations
 from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.deadline import (
     AbortedError,
@@ -35,6 +35,7 @@ from everyway.language import EverywayError, Faults, System
 from everyway.language.faults import OUTAGE_EFFECTS
 from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.semantics.lasting_faults import with_fair_repairs
+from everyway.language.semantics.time_mode import TimeMode
 from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker
@@ -92,6 +93,8 @@ class CheckTemplate:
             system = self.base.system.replace(faults=faults, **options)
             return evolve(self.base, system=system, search="bfs", spill=None, stop_when_decided=True)
         check = Check.of(model, self.properties, faults=faults, stop_when_decided=True, **options)
+        if check.time_mode is not TimeMode.DURATIONS:
+            refuse_without_durations(check.system)
         check = with_handler_promise(check.with_implicit_promises())
         if self.outage_effects != OUTAGE_EFFECTS:
             assert isinstance(check.system, System)

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from everyway.explorer.check import as_system
+from everyway.explorer.check import as_system, refuse_without_durations
 from everyway.explorer.safeguards.copies import MAX_BURST_COPIES, MAX_COPIES
 from everyway.language import Budget, Faults, Model, Network, Parameter, System, UsageError
 from everyway.language.arguments import adjustable_parameters, given_parameters, with_parameters
@@ -15,6 +15,7 @@ from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.model import is_internal_field, title_of
 from everyway.language.node import Process
+from everyway.language.semantics.time_mode import TimeMode
 from everyway.language.time.timing import states_pauses
 from everyway.language.transition_system import TransitionSystem
 
@@ -193,6 +194,8 @@ def _applicable_fault_axes(system: System) -> Iterator[Axis]:
         "suspicions": handles(Occasion.SUSPICION),
         "pauses": bool(system.faults.pauses) or states_pauses(system),
     }
+    if applies["pauses"] and system.time_mode is not TimeMode.DURATIONS:
+        refuse_without_durations(system.replace(faults=evolve(system.faults, pauses=1)))
     assumed = {kind for one in system.protocol.assumes for kind, _ in one.at_most}
     for kind in FAULTS:
         budget: Budget = getattr(system.faults, kind)
