@@ -195,7 +195,7 @@ def _applicable_fault_axes(system: System) -> Iterator[Axis]:
         "pauses": bool(system.faults.pauses) or states_pauses(system),
     }
     if applies["pauses"] and system.time_mode is not TimeMode.DURATIONS:
-        refuse_without_durations(system.replace(faults=evolve(system.faults, pauses=1)))
+        refuse_without_durations(system.replace(faults=evolve(system.faults, pauses=Budget(1))))
     assumed = {kind for one in system.protocol.assumes for kind, _ in one.at_most}
     for kind in FAULTS:
         budget: Budget = getattr(system.faults, kind)
