@@ -27,6 +27,14 @@ def page(tmp_path_factory):
     return path
 
 
+def follow(browser, link):
+    """Click on a link, and wait for the page's handler. Its scrolling would otherwise make the next click miss."""
+    browser(f"window.isFollowed = document.querySelector({link!r}).hash === location.hash")
+    browser("addEventListener('hashchange', () => { window.isFollowed = true }, {once: true})")
+    browser.click(link)
+    browser.wait_for("window.isFollowed")
+
+
 def test_each_failing_cell_leads_to_its_run(page):
     with Browser(1280, 800) as browser:
         browser.open(page)
@@ -34,7 +42,7 @@ def test_each_failing_cell_leads_to_its_run(page):
         cells, targets = browser(FAILING_CELLS), []
         assert len(cells) > 5
         for cell, promise, fault in cells:
-            browser.click(f"#{cell} a")
+            follow(browser, f"#{cell} a")
             target = browser("location.hash")
             heading = target if target == "#head" else f"{target}[open] summary"
             assert browser.is_in_view(heading)
