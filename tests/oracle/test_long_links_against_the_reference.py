@@ -30,6 +30,8 @@ from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.definition import UndeliverableCap
 from everyway.language.transition_system import with_bound
 
+UNTIMED_FAULTS = [kind for kind in FAULTS if kind != "pauses"]
+"""The tables do not know pauses, and every route refuses them without durations."""
 REPAIRED = {"restarts": {"crashes": 1}, "heals": {"partitions": 1}}
 every_network = pytest.mark.parametrize("network", Network, ids=lambda network: network.value)
 
@@ -83,7 +85,7 @@ def kernel_steps(expander, world):
 
 
 @seeds(1, 6)
-@pytest.mark.parametrize("kind", FAULTS)
+@pytest.mark.parametrize("kind", UNTIMED_FAULTS)
 @every_network
 def test_each_state_of_a_run_has_the_same_steps_in_the_same_order(monkeypatch, network, kind, seed):
     if kind == "premature" and network is Network.SET:
@@ -111,7 +113,7 @@ def test_each_state_of_a_run_has_the_same_steps_in_the_same_order(monkeypatch, n
 def test_a_search_has_the_same_states_counts_and_verdicts(monkeypatch, network, seed):
     rng = random.Random(f"search {network} {seed}")
     vary_tables(monkeypatch, rng)
-    kinds = [kind for kind in FAULTS if kind != "premature"]
+    kinds = [kind for kind in UNTIMED_FAULTS if kind != "premature"]
     protocol = random_traffic(rng, messages=4, highest=3)
     system = random_system(rng, protocol, network, *rng.sample(kinds, rng.choice([0, 1])))
     if rng.random() < 0.4:
