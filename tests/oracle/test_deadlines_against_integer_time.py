@@ -13,7 +13,7 @@ from testkit.random_cases import CAMPAIGN
 from testkit.random_timed_cases import FEATURES, features_of, random_extended_case
 from testkit.timed_comparison import extended_differences
 
-TOO_LARGE = {24, 38, 120, 138, 145, 187, 227, 253, 258, 262}
+TOO_LARGE = {24, 38, 120, 138, 145, 187, 227, 253, 258, 262, 269}
 """The seeds for which the oracle exceeds its limits."""
 NEEDS_A_HEAL = 461
 """The first seed whose result depends on the budget of heals, for a partition without a length."""
