@@ -123,7 +123,7 @@ class Reads(Observer):
 def reads_are_fresh(world: World) -> Any:
     """A read sees every entry that was committed before it started."""
     reads = world.observer("reads")
-    if not reads.finished or reads.stale is None:
+    if reads.committed == 0 or reads.stale is None:
         return True
     server, shown, due = reads.stale
     return broken(
