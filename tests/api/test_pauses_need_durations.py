@@ -27,3 +27,8 @@ def test_a_budget_of_pauses_is_refused(route):
 def test_assumed_pauses_are_refused(route):
     with pytest.raises(UsageError, match="pauses need a check in which the timers have durations"):
         route(Pausing(), "agreement")
+
+
+def test_the_automatic_search_refuses_deadlines_if_it_must_ignore_the_durations():
+    with pytest.raises(UsageError, match="deadlines need timers with durations"):
+        climb("lease-lock", variant="timed", timeouts="late", **QUICK)
