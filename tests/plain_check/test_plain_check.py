@@ -19,8 +19,6 @@ from everyway.support.catalogue import PLACES
 ROOT = Path(__file__).resolve().parents[2]
 FAILING_CELLS = tomllib.loads(Path(__file__).with_name("failing_cells.toml").read_text(encoding="utf-8"))
 BROKEN_BY_DESIGN = ("duel",)
-UNDECIDED = ("session-store",)
-"""Under a crash and a restart, its searches with two copies and with slow choices exceed the default budget."""
 IN_EVERY_RUN = ("2pc", "3pc")
 
 
@@ -66,7 +64,7 @@ def test_plain_check_finds_only_the_known_limits(name):
         encoding="utf-8",
     )
     print(done.stdout)
-    assert done.returncode == (1 if name in BROKEN_BY_DESIGN else 3 if name in UNDECIDED else 0)
+    assert done.returncode == (1 if name in BROKEN_BY_DESIGN else 0)
     assert failing_cells(done.stdout) == FAILING_CELLS.get(name, {})
 
 
