@@ -378,7 +378,7 @@ class ExploredStates(BoundedSearch):
         found, numbers = np.zeros(self.store.count, np.bool_), self.expanded_numbers()
         for some in slices(len(numbers), MAX_READ_BLOCK):
             rows, steps, _ = self._steps(numbers[some])
-            found[
-                numbers[some][steps.at[self.worker.property_tables.of_steps(prop, rows, steps) & FOUND > 0]]
-            ] = True
+            is_violating = self.worker.property_tables.of_steps(prop, rows, steps) & FOUND > 0
+            sources = numbers[some][steps.at[is_violating]]
+            found[sources] = True
         return np.flatnonzero(found)
