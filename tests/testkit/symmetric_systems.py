@@ -233,6 +233,9 @@ class Sharer(Peer):
     def tire(self, now: Any) -> Steps:
         return self._answer("tire", now=now)
 
+    def hang_up(self, callee: NodeId, now: Any) -> Steps:
+        return self._answer("hang_up", callee, now=now)
+
     def rise(self, now: Any) -> Steps:
         return self._answer("rise", now=now)
 
