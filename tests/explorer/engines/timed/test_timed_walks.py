@@ -8,7 +8,7 @@ from testkit.random_timed_cases import random_case, random_extended_case
 from testkit.timed_designs import Failover
 
 from everyway import Outcome, check
-from everyway.answer.traces import confirm_run
+from everyway.answer.traces import trace_for
 from everyway.explorer import Check
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.timed import reachable, runner
@@ -25,7 +25,9 @@ def walked(prepared, work):
 
 
 @pytest.mark.parametrize(
-    "seeds", [range(6), pytest.param(range(6, 150), marks=CAMPAIGN)], ids=["first", "more"]
+    "seeds",
+    [range(6), *(pytest.param(range(first, first + 48), marks=CAMPAIGN) for first in range(6, 150, 48))],
+    ids=lambda seeds: f"{seeds[0]}-{seeds[-1]}",
 )
 def test_the_search_over_zones_confirms_each_violation(seeds):
     compared = 0
@@ -37,7 +39,7 @@ def test_the_search_over_zones_confirms_each_violation(seeds):
             for one in decide_timed(prepared, Allowance(1), simulates=False).verdicts()
         }
         for verdict in walked(prepared, 0.03):
-            confirm_run(prepared, verdict)
+            trace_for(prepared, verdict)
             assert exact[verdict.property] is not Outcome.HOLDS, seed
             compared += 1
     assert compared >= len(seeds) / 3
