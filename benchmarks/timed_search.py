@@ -116,7 +116,7 @@ def time_check(model: Protocol, delay: str, options: Mapping[str, Any]) -> tuple
     assert own.timing is not None
     promises = [prop.name for prop in own.properties if prop.kind in DECIDED]
     timing, started = evolve(own.timing, delay=delay, delays=()), time.process_time()
-    report = everyway.check(model, promises, timing=timing, deadlock=False, max_seconds=20, **options)
+    report = everyway.check(model, promises, timing=timing, deadlock=False, max_seconds=60, **options)
     return time.process_time() - started, all(one.outcome is not Outcome.UNKNOWN for one in report.verdicts)
 
 
