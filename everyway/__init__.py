@@ -82,7 +82,7 @@ lazy from everyway.language import (
 
 _sys.meta_path.insert(0, _import_finder)
 
-__version__ = "0.19.0"
+__version__ = "0.20.0"
 
 __all__ = [
     "LATER",
