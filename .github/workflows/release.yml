@@ -18,7 +18,11 @@ jobs:
     timeout-minutes: 10
     steps:
       - uses: actions/checkout@v7
-      - run: pipx run build --sdist
+      - uses: actions/setup-python@v7
+        with:
+          python-version: "3.15"
+      - run: python -m pip install build
+      - run: python -m build --sdist
       - name: Compare the tag with the version
         if: github.ref_type == 'tag'
         run: test -f "dist/everyway-${GITHUB_REF_NAME#v}.tar.gz"

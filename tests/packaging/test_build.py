@@ -112,3 +112,8 @@ def test_an_older_python_is_told_which_version_is_needed(monkeypatch):
         patch.setattr(sys, "version_info", (3, 13, 0))
         with pytest.raises(SystemExit, match=r"everyway needs Python 3\.15 or newer"):
             run_setup(patch)
+
+
+def test_the_release_builds_the_sdist_on_a_python_that_setup_accepts():
+    workflow = (ROOT / ".github/workflows/release.yml").read_text(encoding="utf-8")
+    assert 'python-version: "3.15"' in workflow[: workflow.index("python -m build --sdist")]
