@@ -99,6 +99,7 @@ def test_an_assistant_learns_the_language_and_checks_models(tmp_path):
         return tools, [await session.call_tool(*call) for call in calls]
 
     tools, results = with_session(use)
+    assert [result.structured_content for result in results] == [None] * 4
     page, checked, tests, logs = (result.content[0].text for result in results)
     assert tools == {"learn", "check", "strength", "conform", "explain"}
     assert [result.is_error for result in results] == [False] * 4

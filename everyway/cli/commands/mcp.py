@@ -51,7 +51,7 @@ def mcp() -> None:
         instructions="Call the learn tool before you write a model.",
     )
     for tool in (learn, check, strength, conform, explain):
-        server.tool()(_flag_errors(tool))
+        server.tool(structured_output=False)(_flag_errors(tool))  # or each answer is sent twice
     # A thread of the server blocks on stdin, and Python would wait for it. Running commands end with this process,
     # except on Windows.
     if sys.platform != "win32":
