@@ -161,13 +161,14 @@ def imports_in_source(
 
 
 def lazy_imports_of(module: ModuleType, source: bytes) -> list[str]:
-    """Return the names of the modules that the unresolved lazy imports of a module may load."""
+    """Return the names of the modules that the unresolved lazy imports of a module may load, with packages."""
     packages = lazy_packages(vars(module))
     if not packages:
         return []
-    return [
-        name for name in imports_in_source(source, module.__package__) if name.partition(".")[0] in packages
+    names = [
+        one for one in imports_in_source(source, module.__package__) if one.partition(".")[0] in packages
     ]
+    return list(dict.fromkeys(part for name in names for part in accumulate(name.split("."), "{}.{}".format)))
 
 
 def globals_in_source(source: bytes) -> list[str]:

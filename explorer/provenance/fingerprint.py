@@ -208,8 +208,8 @@ class Constants(Fingerprints):
         scopes, seen = [function.__globals__, closure], set()
         for scope in scopes:
             for name in names:
+                resolve_lazy_import(scope, name)
                 if name in scope:
-                    resolve_lazy_import(scope, name)
                     value = scope[name]
                     yield name, value
             for name in names if scope is not closure else closure:

@@ -8,6 +8,7 @@ from types import FunctionType
 from typing import Any
 
 from everyway.inspection.classes import with_subclasses
+from everyway.inspection.lazy_imports import resolved_variables
 from everyway.inspection.places import member_place
 from everyway.invariants.machinery.property import Property
 from everyway.language.declaration import call_declaration, check_arguments
@@ -66,7 +67,8 @@ def _known_promises(system: System | Shared) -> Iterator[Property]:
     """Yield the model's promises, and those that its files define for other parameters or variants."""
     yield from (*promised(system), *extra_promises(system))
     for module in {kind.__module__ for kind in type(model_of(system)).__mro__} & sys.modules.keys():
-        yield from (one for one in vars(sys.modules[module]).values() if issubclass(type(one), Property))
+        values = resolved_variables(vars(sys.modules[module])).values()
+        yield from (one for one in values if issubclass(type(one), Property))
 
 
 def _known_names(system: System | Shared) -> Iterator[str]:
@@ -83,7 +85,7 @@ def _known_names(system: System | Shared) -> Iterator[str]:
     classes = {base for kind in used for base in kind.__mro__}
     modules = {kind.__module__ for kind in classes} - {"builtins"}
     for module in modules & sys.modules.keys():
-        values = vars(sys.modules[module]).values()
+        values = resolved_variables(vars(sys.modules[module])).values()
         classes.update(one for one in values if issubclass(type(one), type))
         yield from (one.__name__ for one in values if runs_code and type(one) is FunctionType)
     classes.update(one for one in with_subclasses(Node, Message) if one.__module__ in modules)

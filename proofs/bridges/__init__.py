@@ -6,6 +6,7 @@ The mechanism that they are written with is in ``proofs/bridge/``.
 import importlib
 from collections.abc import Mapping
 
+from everyway.inspection.lazy_imports import resolved_variables
 from everyway.language import Protocol
 from everyway.proofs.bridge.mapping import Bridge
 from everyway.proofs.language import Theory
@@ -41,7 +42,8 @@ def bridges_to(theory: type[Theory]) -> tuple[type[Bridge], ...]:
     """Return the bridges to a theory: the built-in ones, and those defined in the theory's own module."""
     known = [bridge_from(model) for model in BRIDGES]
     module = importlib.import_module(theory.__module__)
-    own = [kind for kind in vars(module).values() if isinstance(kind, type) and issubclass(kind, Bridge)]
+    values = resolved_variables(vars(module)).values()
+    own = [kind for kind in values if isinstance(kind, type) and issubclass(kind, Bridge)]
     return tuple(kind for kind in (*known, *own) if getattr(kind, "theory", None) is theory)
 
 

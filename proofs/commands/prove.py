@@ -11,6 +11,7 @@ from everyway.cli.model_command import ModelCommand, options_of, warn_of_clashes
 from everyway.cli.options import PROMISE_FLAGS, FormatOptions
 from everyway.cli.target import find_target, split_target, target_in
 from everyway.cli.terminal import console, print_json, say
+from everyway.inspection.lazy_imports import resolved_variables
 from everyway.inspection.loading import file_module, named_module
 from everyway.language import Model, UsageError, did_you_mean
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
@@ -174,7 +175,7 @@ def _model_in(module: ModuleType | None, name: str, variant: str) -> type | None
 
 def _is_about_a_model(module: ModuleType, kind: str) -> bool:
     """Return whether the named class is a model or, without a name, whether the module has models but no theory."""
-    classes = {name: one for name, one in vars(module).items() if inspect.isclass(one)}
+    classes = {name: one for name, one in resolved_variables(vars(module)).items() if inspect.isclass(one)}
     named = classes.get(match_case(kind, classes))
     own = [named] if named else [one for one in classes.values() if one.__module__ == module.__name__]
     return any(issubclass(one, Model) for one in own) and not any(issubclass(one, Theory) for one in own)

@@ -106,3 +106,55 @@ def test_a_model_is_checked_if_all_imports_are_lazy(command, limit, exit_code):
         [sys.executable, "-X", "lazy_imports=all", *command], capture_output=True, text=True
     )
     assert (done.returncode, done.stderr) == (exit_code, "")
+
+
+@pytest.mark.parametrize("module", ["gauges.config", "gauges.inner.config"])
+def test_the_import_of_a_submodule_is_no_change_of_its_package(module):
+    save("gauges/__init__.py", "")
+    save(f"{module.replace('.', '/')}.py", "LIMIT = 3")
+    save("gauge.py", MODEL.format(statement=f"lazy import {module}", limit=f"{module}.LIMIT"))
+    assert check("gauge.py", crashes=0).outcome is Outcome.HOLDS
+
+
+RULES = """
+from everyway import always
+lazy import gauge_absent
+lazy from gauge_common import {name}
+
+@always
+def is_natural(world):
+    return world["gauge"].level >= 0
+"""
+
+
+def save_rules(name):
+    save("gauge.py", MODEL.format(statement="", limit=3))
+    save(
+        "gauge_common.py",
+        "from everyway import always\nrests = always(lambda w: not w['gauge'].level, name='rests')",
+    )
+    save("gauge_rules.py", RULES.format(name=name))
+
+
+@pytest.mark.parametrize(
+    ("word", "names"), [("gauge_rules.py", {"rests", "is natural"}), ("gauge_rules.py:Rests", {"rests"})]
+)
+def test_a_file_of_promises_includes_those_that_it_imports(word, names):
+    save_rules("rests")
+    report = check("gauge.py", word, crashes=0)
+    assert report.outcome is Outcome.VIOLATED
+    assert names <= {verdict.property.name for verdict in report.verdicts}
+
+
+def test_a_promise_that_cannot_be_imported_is_an_error():
+    save_rules("misspelt")
+    with pytest.raises(
+        UsageError, match=r"gauge_rules\.py: the lazy import of 'misspelt' raised ImportError"
+    ):
+        check("gauge.py", "gauge_rules.py", crashes=0)
+
+
+def test_an_imported_model_is_found_by_its_name_in_any_case():
+    save("gauge.py", MODEL.format(statement="", limit=3))
+    save("gauge_index.py", "lazy from gauge import Rising")
+    assert check("gauge_index.py:rising", crashes=0).outcome is Outcome.HOLDS
