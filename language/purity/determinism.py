@@ -214,7 +214,7 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
     if type(function) is MethodType and not isinstance(function.__self__, (random.Random, type)):
         callee = function.__func__
     if id(callee) not in _current.admitted:
-        if (found := _nondeterministic_callee(function, arguments, named)) is not None:
+        if (found := nondeterministic_callee(function, arguments, named)) is not None:
             _refuse(*found)
         if _current.before_call is not None:
             _current.before_call(function, arguments, named)
@@ -235,14 +235,16 @@ def call(function: Any, /, *arguments: Any, **named: Any) -> Any:
 def _needs_one_check(callee: Any) -> bool:
     """Return whether the checks of a call depend on neither the arguments nor the object of a method."""
     kind = type(callee)
+    if _has_nondeterministic_default(callee, ()):
+        return False
     if kind is FunctionType:
         return "<locals>" not in callee.__qualname__  # a nested function may be new in each call
     if kind is BuiltinFunctionType:
         return callee.__self__ is builtins
-    return kind is type and callee is not random.Random and not _has_nondeterministic_factory(callee)
+    return kind is type and not _has_nondeterministic_factory(callee)
 
 
-def _nondeterministic_callee(
+def nondeterministic_callee(
     function: Any, arguments: tuple[Any, ...], named: dict[str, Any]
 ) -> tuple[Any, str] | None:
     """Return the nondeterministic function that a call would reach outside instrumented code, or None.
@@ -255,14 +257,14 @@ def _nondeterministic_callee(
         return function, ""
     if issubclass(type(function), type) and _has_nondeterministic_factory(function):
         for name, factory in omitted_factories(function, arguments, named).items():
-            if (found := _nondeterministic_callee(factory, (), {})) is not None:
+            if (found := nondeterministic_callee(factory, (), {})) is not None:
                 return found[0], f" for the default of {function.__name__}.{name}"
     return None
 
 
 @lru_cache(maxsize=1024)
 def _has_nondeterministic_factory(kind: type) -> bool:
-    return any(_nondeterministic_callee(factory, (), {}) for factory in default_factories(kind).values())
+    return any(nondeterministic_callee(factory, (), {}) for factory in default_factories(kind).values())
 
 
 def _argument(value: Any) -> Any:
@@ -312,18 +314,30 @@ def _is_nondeterministic(function: Any) -> bool:
 
 def _has_nondeterministic_default(function: Any, arguments: tuple[Any, ...]) -> bool:
     """Return whether a call omits the argument that would make it deterministic: a seed or a time."""
-    if function is random.Random or function is time.asctime:
+    if function is random.Random or _is_numpy_generator(function):
+        return not arguments or arguments[0] is None
+    if function is time.asctime:
         return not arguments
     return function is time.strftime and len(arguments) < 2
 
 
-def _refuse(function: Any, purpose: str) -> NoReturn:
-    frame = sys._getframe(2)
+def _is_numpy_generator(function: Any) -> bool:
+    module = sys.modules.get("numpy.random")
+    return module is not None and (function is module.default_rng or function is module.RandomState)
+
+
+def source_name(function: Any) -> str:
+    """Return the name of a clock or a source of randomness, with its module or class."""
     owner = getattr(function, "__self__", None)
     place = owner.__name__ if isinstance(owner, type) else getattr(function, "__module__", None) or "random"
+    return f"{place}.{function.__name__}"
+
+
+def _refuse(function: Any, purpose: str) -> NoReturn:
+    frame = sys._getframe(2)
     line = place_of(frame)
     raise ModelError(
-        f"{line}, calls {place}.{function.__name__}(){purpose}, which returns something else each time.\n"
+        f"{line}, calls {source_name(function)}(){purpose}, which returns something else each time.\n"
         f"Model time and randomness as a choice: return several steps, or use @timeout. For production code, pass them "
         f"in, such as process(pay, now=...).",
         code="impure",

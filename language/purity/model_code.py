@@ -158,13 +158,17 @@ class ModelCode:
         """Return all classes that the code refers to, and those of the values that it can reach."""
         return {one if issubclass(type(one), type) else type(one) for one in self._seen.values()}
 
+    def values(self) -> list[Any]:
+        """Return the objects that the code can reach, except numbers and strings."""
+        return list(self._seen.values())
+
     def cached_functions(self) -> list[Any]:
         """Return the model's functions that are wrapped by ``functools.cache`` or ``lru_cache``."""
         return [one for one in self._seen.values() if type(one) is CachedFunction]
 
-    def functions_without_source(self) -> list[str]:
-        """Return the names of functions that cannot be instrumented."""
-        return [function.__qualname__ for function in self.functions if instrumented_code(function) is None]
+    def functions_without_source(self) -> list[FunctionType]:
+        """Return the functions that cannot be instrumented."""
+        return [function for function in self.functions if instrumented_code(function) is None]
 
     @contextmanager
     def instrumented(self, order: SetOrder) -> Iterator[None]:

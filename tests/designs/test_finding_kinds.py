@@ -142,6 +142,13 @@ def check_with_unlisted_promise(*, tmp_path):
     return check(load_module(tmp_path / "payment.py").Payment())
 
 
+def check_after_an_edit(*, tmp_path):
+    names = {"__name__": "edited"}
+    exec(compile(UNLISTED, tmp_path / "edited.py", "exec"), names)
+    (tmp_path / "edited.py").write_text(UNLISTED.replace(">= 0", ">= 1"), encoding="utf-8")
+    return check(names["Payment"]())
+
+
 def check_without_source():
     names = {"__name__": "typed_in"}
     exec(UNLISTED, names)
@@ -266,6 +273,7 @@ ROWS = {
     "check-failed": Row(partial(automatic, withheld.ErrorAfterManyRestarts(), max_work=1)),
     # The search could not be trusted.
     "engine-fault": Row(check_with_lost_states),
+    "source-differs": Row(check_after_an_edit),
     "not-audited": Row(check_without_memory_for_audit),
     "not-asked-again": Row(check_without_memory_for_purity),
     # A part of the model had no effect.

@@ -63,7 +63,7 @@ READERS = {
         """
         code.service_call explorer.engines.disagreement explorer.growth.largest_number
         explorer.mistakes.slips.assumptions explorer.mistakes.slips.undecorated explorer.provenance.fingerprint
-        inspection.name_clashes inspection.references invariants.machinery.state_constraint
+        inspection.name_clashes inspection.references inspection.source invariants.machinery.state_constraint
         invariants.machinery.sufficient_condition language.handler language.purity.asserts
         language.deadlines.value language.purity.deadline_identity
         language.purity.determinism language.purity.dropped_steps live.actors.nondeterminism live.actors.set_usage

@@ -3,13 +3,23 @@
 import __future__
 
 import ast
+import inspect
 import linecache
 import runpy
 
 import pytest
 
-from everyway import check
-from everyway.inspection.source import definition_of, function_name, recompile
+from everyway import check, climb
+from everyway.inspection.references import nested_codes
+from everyway.inspection.source import (
+    SourceFile,
+    definition_of,
+    differs_from_its_file,
+    function_name,
+    recompile,
+    source_of,
+)
+from everyway.testing import assert_holds
 
 MODEL = """
 from attrs import frozen
@@ -59,15 +69,56 @@ def body_of(function):
     ],
     ids=str,
 )
-def test_the_verdict_is_about_the_imported_code(tmp_path, edit):
+def test_a_function_that_differs_from_its_file_leaves_a_pass_undecided(tmp_path, edit):
     path = tmp_path / "meter.py"
     model = run(path, MODEL)["Metering"]()
     path.write_text(MODEL.replace(*edit))
     report = check(model)
     assert (report.outcome.value, [notice.code for notice in report.findings]) == (
-        "holds",
-        ["source-not-found"],
+        "unknown",
+        ["source-differs"],
     )
+    assert report.findings[0].text.endswith("from meter.py. Delete __pycache__, and start Python again")
+
+
+def test_no_route_passes_a_function_that_differs_from_its_file(tmp_path):
+    path = tmp_path / "meter.py"
+    model = run(path, MODEL)["Metering"]()
+    path.write_text(MODEL.replace("<= 3", "<= 4"))
+    assert climb(model, max_work=0.1, workers=1).outcome.value == "unknown"
+    with pytest.raises(AssertionError, match="__pycache__"):
+        assert_holds(model)
+
+
+def test_a_mutant_does_not_count_as_stale_code(tmp_path):
+    code = run(tmp_path / "one.py", "def f():\n    return lambda: 1")["f"].__code__
+    source = source_of(code)
+    [number] = [node for node in ast.walk(source.tree) if isinstance(node, ast.Constant)]
+    assert not any(map(differs_from_its_file, nested_codes(source.mutated(code, number, "value", 2))))
+
+
+GUARDED = "def f():\n    try:\n        yield 1\n        yield 2\n    finally:\n        pass\n"
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda code: code.replace(co_exceptiontable=b""),
+        lambda code: code.replace(co_name="renamed", co_qualname="renamed"),
+        lambda code: code.replace(co_flags=code.co_flags | inspect.CO_ITERABLE_COROUTINE),
+    ],
+    ids=["another patch release", "a decorator", "types.coroutine"],
+)
+def test_code_keeps_its_source_if_only_its_exception_table_name_or_flag_differs(tmp_path, change):
+    code = change(run(tmp_path / "guarded.py", GUARDED)["f"].__code__)
+    assert definition_of(code).name == "f"
+    assert recompile(code, SourceFile.parse).co_flags == code.co_flags
+
+
+def test_another_extent_of_a_try_block_is_another_source(tmp_path):
+    code = run(tmp_path / "guarded.py", GUARDED)["f"].__code__
+    edited = GUARDED.replace("    try:\n        yield 1\n", "    yield 1\n    try:\n")
+    assert not SourceFile("guarded.py", edited).defines(code)
 
 
 def test_each_version_of_a_reloaded_file_keeps_its_source(tmp_path):
