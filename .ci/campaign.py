@@ -1,82 +1,49 @@
-"""A pytest plugin that runs as many of the selected tests as fit into a given time, and reports the share that ran.
+"""A pytest plugin that selects one shard of the campaign's cases.
 
-The tests run in rounds. Each round has one case of every test function that still has a case left, so a function with
-hundreds of cases cannot crowd out the others. A seed decides the order, and so which cases a short campaign reaches.
+The cases are dealt out in turn, so each shard gets its part of every costly test function. The shards depend only on
+the collected tests.
 """
 
-import math
 import random
-import time
-from collections import Counter
+from collections import defaultdict
 
 import pytest
-from xdist.workermanage import WorkerController
 
-DEADLINE = pytest.StashKey[float]()
-"""The value of ``time.monotonic()`` after which no test starts."""
+SHARDS = 10
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the options of a campaign."""
-    parser.addoption(
-        "--campaign-seconds", type=float, default=math.inf, help="Start no test after this time."
-    )
-    parser.addoption("--campaign-seed", type=int, default=0, help="Seed of the order of the tests.")
+    """Add ``--shard``."""
+    parser.addoption("--shard", type=int, choices=range(1, SHARDS + 1), help="The shard whose cases run.")
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    """Start the clock, or take the deadline from the process that started this worker."""
-    if hasattr(config, "workerinput"):
-        config.stash[DEADLINE] = config.workerinput["campaign_deadline"]
-    else:
-        config.stash[DEADLINE] = time.monotonic() + config.getoption("campaign_seconds")
+def fixed_rank(test_id: str) -> float:
+    """Return a pseudorandom number that depends only on the id of a test."""
+    return random.Random(test_id).random()
 
 
-@pytest.hookimpl(optionalhook=True)
-def pytest_configure_node(node: WorkerController) -> None:
-    """Pass the deadline to a worker, so that the replacement of a crashed worker does not start the clock again."""
-    node.workerinput["campaign_deadline"] = node.config.stash[DEADLINE]
-
-
-def function_of(test_id: str) -> str:
-    """Return a test's id without its parameters."""
-    return test_id.partition("[")[0]
+def cases_of_all_shards(items: list[pytest.Item]) -> list[pytest.Item]:
+    """Return the cases by function. Of a function with the mark ``campaign_sample``, return only that many."""
+    functions = defaultdict(list)
+    for item in items:
+        functions[item.nodeid.partition("[")[0]].append(item)
+    kept = []
+    for cases in functions.values():
+        mark = cases[0].get_closest_marker("campaign_sample")
+        cases.sort(key=lambda item: fixed_rank(item.name))
+        kept += cases[: mark.args[0]] if mark else cases
+    return kept
 
 
 @pytest.hookimpl(trylast=True)  # after -m has deselected tests
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Order the tests in rounds. Within a round, the tests of a file stay together, to share its fixtures."""
-    generator = random.Random(config.getoption("campaign_seed"))
-    file_ranks = {path: generator.random() for path in sorted({item.path for item in items})}
-    generator.shuffle(items)
-    earlier_cases: Counter[str] = Counter()
-    rounds = {}
-    for item in items:
-        function = function_of(item.nodeid)
-        rounds[item] = earlier_cases[function]
-        earlier_cases[function] += 1
-    items.sort(key=lambda item: (rounds[item], file_ranks[item.path]))
-
-
-@pytest.hookimpl(tryfirst=True)  # before fixtures are set up
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Skip the test if the time is up. Unlike stopping the session, this leaves the exit code to the tests that ran."""
-    if time.monotonic() >= item.config.stash[DEADLINE]:
-        pytest.skip("the campaign's time is up")
-
-
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
-    """Print how many cases and test functions ran. A skipped test did not run, whatever the reason."""
-
-    def ids_with(*outcomes: str) -> set[str]:
-        return {report.nodeid for outcome in outcomes for report in terminalreporter.stats.get(outcome, [])}
-
-    ran = ids_with("passed", "failed", "xfailed", "xpassed")
-    selected = ran | ids_with("skipped", "error")
-    if not selected:
+    """Deselect the cases of the other shards."""
+    cases = cases_of_all_shards(items)
+    if not cases:
         return
-    cases = f"{len(ran)} of {len(selected)} cases ({len(ran) / len(selected):.0%})"
-    functions = f"{len(set(map(function_of, ran)))} of {len(set(map(function_of, selected)))} test functions"
-    terminalreporter.write_line(
-        f"campaign with seed {config.getoption('campaign_seed')}: ran {cases}, {functions}"
-    )
+    # Each folder runs in its own process. Without this offset, all would give their first case to the first shard.
+    offset = int(fixed_rank(cases[0].path.name) * SHARDS)
+    first = (config.getoption("shard") + offset) % SHARDS
+    selected = set(cases[first::SHARDS])
+    config.hook.pytest_deselected(items=[item for item in items if item not in selected])
+    items[:] = [item for item in items if item in selected]

@@ -1,4 +1,4 @@
-"""Which tests run with plain ``pytest``, in CI and in the campaign, in which order, and how CI measures them."""
+"""Which tests run with plain ``pytest``, in CI and in the campaign, and how CI measures them."""
 
 import csv
 import os
@@ -28,34 +28,24 @@ import pytest
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("case", ["quick", *(pytest.param(n, marks=pytest.mark.slow) for n in range(9))])
 def test_it(case): ...
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("case", range(4))
+def test_without_slow_cases(case): ...
 """
 UNEVEN = """
-import campaign, pytest
+import pytest
 
-ran = []
+pytestmark = pytest.mark.campaign
 
-@pytest.fixture(autouse=True)
-def time_is_up_after_four_tests(request):
-    ran.append(request.node)
-    if len(ran) == 4:
-        request.config.stash[campaign.DEADLINE] = 0
+@pytest.mark.campaign_sample(12)
+@pytest.mark.parametrize("case", range(50))
+def test_generated(case): ...
 
 @pytest.mark.parametrize("case", range(7))
-def test_many(case): ...
-
-@pytest.mark.parametrize("case", range(2))
-def test_two(case): ...
+def test_listed(case): ...
 
 def test_one(): ...
-"""
-CRASHING = """
-import campaign, os, pytest
-
-@pytest.mark.parametrize("case", range(2))
-def test_it(case, pytestconfig):
-    with open("deadlines", "a") as file:
-        print(pytestconfig.stash[campaign.DEADLINE], file=file)
-    os._exit(1)
 """
 WITH_CHILDREN = """
 import cpu_times, subprocess, sys
@@ -121,32 +111,18 @@ def test_the_sample_and_the_campaign_partition_the_cases(run):
     sample = passed(run({"test_classics.py": SAMPLED}, "-m", "not campaign"))
     campaign = passed(run({"test_classics.py": SAMPLED}, "-m", "campaign"))
     assert "test_classics.py::test_it[quick]" in sample
-    assert (len(sample), len(campaign), len({*sample, *campaign})) == (3, 7, 10)
+    assert (len(sample), len(campaign), len({*sample, *campaign})) == (4, 10, 14)
 
 
-def test_a_campaign_reaches_every_function_before_it_repeats_one(run):
-    first, again, other = (
-        run({"test_classics.py": UNEVEN}, "-p", "campaign", f"--campaign-seed={seed}") for seed in (1, 1, 2)
-    )
-    assert passed(first) == passed(again) != passed(other)
-    for output in (first, other):
-        assert len({test.partition("[")[0] for test in passed(output)[:3]}) == 3
-    assert "campaign with seed 1: ran 4 of 10 cases (40%), 3 of 3 test functions" in first
-
-
-def test_no_worker_starts_a_test_after_the_time_of_the_campaign(run):
-    options = "-p xdist.plugin -n 1 --dist load --maxschedchunk 1 -p campaign --campaign-seconds=0"
-    assert "ran 0 of 10 cases (0%), 0 of 3 test functions" in run(
-        {"test_classics.py": UNEVEN}, *options.split()
-    )
-
-
-def test_the_replacement_of_a_crashed_worker_keeps_the_deadline(run, tmp_path):
-    options = "-p xdist.plugin -n 1 --dist load --maxschedchunk 1 -p campaign --campaign-seconds=1000"
-    with pytest.raises(subprocess.CalledProcessError):
-        run({"test_classics.py": CRASHING}, *options.split())
-    first, second = (tmp_path / "deadlines").read_text(encoding="utf-8").split()
-    assert first == second
+@pytest.mark.campaign
+def test_the_shards_divide_the_campaign_evenly(run):
+    shards = [
+        passed(run({"test_classics.py": UNEVEN}, "-m", "campaign", "-p", "campaign", f"--shard={shard}"))
+        for shard in range(1, 11)
+    ]
+    assert [len(shard) for shard in shards] == [2] * 10
+    functions = Counter(test.partition("::")[2].partition("[")[0] for test in set().union(*shards))
+    assert functions == {"test_generated": 12, "test_listed": 7, "test_one": 1}
 
 
 def test_the_cpu_time_of_a_test_in_a_worker_includes_its_child_processes(run, tmp_path):
@@ -162,6 +138,6 @@ def test_the_cpu_time_of_a_test_in_a_worker_includes_its_child_processes(run, tm
 
 
 def test_no_two_files_of_tests_have_the_same_name():
-    """CI tests each folder in its own process, but the campaign collects them all in one."""
+    """CI tests each folder in its own process, but ``pytest -m`` collects them all in one."""
     names = Counter(path.name for path in (ROOT / "tests").rglob("test_*.py"))
     assert [name for name, count in names.items() if count > 1] == []

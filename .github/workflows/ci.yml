@@ -14,18 +14,8 @@ concurrency:
 
 jobs:
   checks:
-    strategy:
-      fail-fast: false
-      matrix:
-        steps:
-          - readme_check readme_test install lint workflow types documentation lowest_versions without_links wheel
-          - install manual_tests
-          - install oracle_tests sanitizers
-          - install live_tests
-          - install other_tests
-          - install plain_checks
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
@@ -35,7 +25,7 @@ jobs:
         with:
           node-version: 26
       - uses: mamba-org/setup-micromamba@v3
-      - run: .ci/run system ${{ matrix.steps }}
+      - run: .ci/run
 
   platforms:
     strategy:

@@ -1,4 +1,4 @@
-name: Long campaigns
+name: Campaign
 
 on:
   schedule:
@@ -9,9 +9,13 @@ permissions:
   contents: read
 
 jobs:
-  campaigns:
+  shards:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]
     runs-on: ubuntu-latest
-    timeout-minutes: 150
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
@@ -21,4 +25,14 @@ jobs:
         with:
           node-version: 26
       - uses: mamba-org/setup-micromamba@v3
-      - run: .ci/run system install campaigns
+      - run: .ci/run campaign ${{ matrix.shard }}
+
+  fresh-seeds:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
+        with:
+          python-version: "3.15"
+      - run: .ci/run install fresh_seeds

@@ -1,6 +1,7 @@
-"""Plain ``check`` of each model of the library, with its whole default budget. Most take one or two minutes.
+"""Plain ``check`` of each model of the library, with its whole default budget.
 
-The test pins the exit code and the cells that fail. How far the other cells get may change. To read the reports:
+The test pins the exit code and the cells that fail. How far the other cells get may change. Most models take one or two
+minutes, and belong to the campaign; a single check confirms each of their pinned cells. To read the reports:
 
     pytest tests/plain_check -rP -k 3pc
 """
@@ -13,13 +14,33 @@ import tomllib
 from pathlib import Path
 
 import pytest
+from testkit.random_cases import campaign_except
 
-from everyway.support.catalogue import PLACES
+from everyway import Outcome, check
+from everyway.support.catalogue import PLACES, model
 
-ROOT = Path(__file__).resolve().parents[2]
+pytestmark = pytest.mark.slow
+
 FAILING_CELLS = tomllib.loads(Path(__file__).with_name("failing_cells.toml").read_text(encoding="utf-8"))
 BROKEN_BY_DESIGN = ("duel",)
-IN_EVERY_RUN = ("2pc", "3pc")
+IN_EVERY_RUN = ("2pc", "3pc", "alternating-bit", "duel", "gray-lamport")
+SMALLER = {"abd": {"reads": 1}}
+"""Parameters with which a single check needs fewer states."""
+BUDGETS_OF_COLUMNS = {
+    "loss": ("losses",),
+    "duplicate": ("duplicates",),
+    "crash": ("crashes",),
+    "restart": ("crashes", "restarts"),
+    "partition": ("partitions",),
+    "timeout": ("premature",),
+    "suspicion": ("suspicions",),
+}
+PINNED_CELLS = [
+    (name, promise, column)
+    for name, rows in FAILING_CELLS.items()
+    for promise, row in rows.items()
+    for column in row
+]
 
 
 def failing_cells(report):
@@ -40,22 +61,16 @@ def failing_cells(report):
     return cells
 
 
-def source_files(module):
-    """Return the file of a module in ``models/``, and those of the models that it imports."""
-    path = f"models/{module}.py"
-    source = (ROOT / path).read_text(encoding="utf-8")
-    imports = re.findall(r"^from everyway\.models(?:\.| import )(\w+)", source, re.MULTILINE)
-    return {path}.union(*map(source_files, imports))
+@pytest.mark.parametrize(("name", "promise", "column"), PINNED_CELLS)
+def test_a_single_check_finds_the_violation_of_a_pinned_cell(name, promise, column):
+    count = int(FAILING_CELLS[name][promise][column].removeprefix("fails at "))
+    budgets = dict.fromkeys(BUDGETS_OF_COLUMNS[column], count)
+    subject = model(name)(**SMALLER.get(name, {}))
+    report = check(subject, promise, max_states=100_000, stop_when_decided=True, **budgets)
+    assert report[promise].outcome is Outcome.VIOLATED
 
 
-def case(name):
-    module = PLACES[name].partition(":")[0].removeprefix("everyway.models.")
-    files = ["*"] if name in IN_EVERY_RUN else source_files(module)
-    return pytest.param(name, marks=pytest.mark.covers(*files))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", [case(name) for name in PLACES])
+@pytest.mark.parametrize("name", campaign_except(PLACES, *IN_EVERY_RUN))
 def test_plain_check_finds_only_the_known_limits(name):
     done = subprocess.run(
         [sys.executable, "-m", "everyway", "check", name, "--on", "1"],
@@ -86,14 +101,6 @@ The rest of the search has changed these rows:
         "validity": {"loss": "fails at 3"},
         "agreement": {"loss": "fails at 2", "partition": "fails at 3"},
         "a promise with a long name": {"restart": "stalls at 1"},
-    }
-
-
-def test_a_model_is_checked_after_a_change_to_a_model_that_it_imports():
-    assert source_files("acid") == {
-        "models/acid.py",
-        "models/two_phase_commit.py",
-        "models/commit_promises.py",
     }
 
 

@@ -7,7 +7,7 @@ so that a change cannot silently leave it with nothing to compare. ``tried`` and
 import math
 import random
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from functools import wraps
 from inspect import Parameter, Signature, signature
 from typing import Any
@@ -19,7 +19,7 @@ from hypothesis.internal.conjecture import providers
 from hypothesis.strategies import SearchStrategy
 
 CAMPAIGN = (pytest.mark.slow, pytest.mark.campaign)
-"""The marks of cases that ``.ci/run all`` leaves to the campaign. Leave a sample of each test without them."""
+"""The marks of cases that ``.ci/run`` leaves to the campaign. Leave a sample of each test without them."""
 MAX_SKIPPED_SHARE = 2 / 3
 """The share of its cases that an oracle may skip, unless it states another."""
 
@@ -36,20 +36,27 @@ def assert_few_skips(is_skipped: Iterable[object], at_most: float = MAX_SKIPPED_
     )
 
 
+def campaign_except(values: Collection[Any], *in_every_run: Any) -> list[Any]:
+    """Return the values of one parameter. Those that are not named ``in_every_run`` belong to the campaign."""
+    assert all(value in values for value in in_every_run)
+    return [pytest.param(value, marks=() if value in in_every_run else CAMPAIGN) for value in values]
+
+
 def mark_unsampled_cases(items: list[pytest.Item]) -> None:
     """Leave all but a seeded sample of the cases of each ``@pytest.mark.sampled(count)`` test to the campaign.
 
-    A case that is not marked ``slow`` always runs.
+    If some of a test's cases are marked ``slow``, only those are sampled, and the others always run.
     """
     cases = defaultdict(list)
     for item in items:
         mark = item.get_closest_marker("sampled")
-        if mark and item.get_closest_marker("slow") and not item.get_closest_marker("campaign"):
+        if mark and not item.get_closest_marker("campaign"):
             cases[item.nodeid.partition("[")[0], mark.args[0]].append(item)
     for (_, count), own in cases.items():
+        candidates = [item for item in own if item.get_closest_marker("slow")] or own
         # Each case has its own rank, so a new case changes at most one member of the sample.
-        own.sort(key=lambda item: random.Random(item.name).random())
-        for item in own[count:]:
+        candidates.sort(key=lambda item: random.Random(item.name).random())
+        for item in candidates[count:]:
             item.add_marker(pytest.mark.campaign)
 
 
