@@ -67,6 +67,7 @@ def test_spin_counts_paxos(benchmarks, folder, acceptors, proposers, states, tra
     assert counted_by_spin(benchmarks, "paxos.pml", macros, folder) == (states, transitions)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["orders", "river", "token_ring"])
 def test_both_tools_count_the_same_for_a_draft(benchmarks, folder, name):

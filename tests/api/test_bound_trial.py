@@ -134,6 +134,7 @@ def little_patience(monkeypatch):
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.INITIAL_WORK", 0.02)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("limit", [{}, {"max_states": "1M"}], ids=str)
 def test_a_stall_beside_a_large_number_ends_the_search_undecided(little_patience, limit):
     with pytest.raises(CounterexampleFound) as failure:
@@ -145,6 +146,7 @@ def test_a_stall_beside_a_large_number_ends_the_search_undecided(little_patience
     assert sum(step.action.is_fault for step in failure.value.trace.steps) == 1
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_search_that_is_given_up_at_a_stall_can_be_resumed_with_a_raised_limit(little_patience, tmp_path):
     model = Retry(second_chance=4_000, most=-30_000_000)
@@ -154,6 +156,7 @@ def test_a_search_that_is_given_up_at_a_stall_can_be_resumed_with_a_raised_limit
     assert resumed.outcome is ew.Outcome.HOLDS
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
 def test_a_lasting_stall_fails_an_assertion_with_its_run_and_the_bound(early_end, assertion):
     with pytest.raises(
@@ -274,6 +277,7 @@ def test_a_wrong_use_of_accept_stall_is_refused(options):
         assert_violated(Retry(), **options)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--bound=client.attempt=3"], ["--max-work=1", "--on=1"]], ids=str)
 def test_the_written_test_of_a_stall_fails_on_the_draft_and_passes_on_its_repair(

@@ -334,6 +334,7 @@ def test_a_message_gets_no_new_delay_after_a_heal():
     assert length.change.seconds == Fraction("0.0059")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("search", ["decide_unaudited", "conclude_further"])
 def test_an_internal_error_is_not_taken_for_a_lack_of_remedies(search):
     with (

@@ -418,6 +418,7 @@ def test_a_smaller_check_that_fails_leaves_the_search_alone(at_once, error):
     assert assert_holds(TwoBugs(), needs_its_budget, premature=2).statistics.states == 42
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "option", ["-v", "--json", "--report=run.html", "--graph=states.dot", "--as-test=test_it.py"]

@@ -207,6 +207,7 @@ def given(name: str) -> str:
     return next(line for line in exercise(name).text.splitlines() if GAP in line)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", SOLUTIONS)
 def test_the_initial_answer_fails_and_the_solution_passes(name: str, tmp_path: Path) -> None:
     judged = judge(exercise(name), written(name, given(name), tmp_path))
@@ -215,7 +216,7 @@ def test_the_initial_answer_fails_and_the_solution_passes(name: str, tmp_path: P
     assert judge(exercise(name), written(name, SOLUTIONS[name], tmp_path)).is_solved
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", WRONG)
 def test_wrong_answers_are_caught_with_a_hint(name: str, tmp_path: Path) -> None:

@@ -60,6 +60,7 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     assert result.stdout.isascii()
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_the_sample_in_the_manual_has_lines_of_the_report(everyway):
     page = (Path(__file__).parents[2] / "docs" / "learn/results.md").read_text(encoding="utf-8")
@@ -226,6 +227,7 @@ def test_pictures_show_a_witness_if_nothing_is_broken(everyway, tmp_path):
     assert "commit is possible" in diagram.read_text(encoding="utf-8").lower()
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_the_main_known_limit_is_a_safety_violation(everyway):
     report = json.loads(everyway("check", "3pc", "--max-work", 2, "--on", 1, "--brief").stdout)

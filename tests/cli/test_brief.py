@@ -8,6 +8,7 @@ import pytest
 from everyway import Fairness
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "words",
     [
@@ -53,6 +54,7 @@ def test_the_suggested_commands_repeat_the_fairness(everyway):
         assert Fairness.parsed(fairness) == Fairness.parsed("strong,restarts=none")
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_brief_is_suggested_only_for_commands_that_have_it(everyway):
     words = ["3pc", "-p", "agreement", "--max-work", "2", "--on", "1", "--brief"]

@@ -185,6 +185,7 @@ def test_a_model_that_prints_does_not_spoil_the_json(everyway, tmp_path):
     assert "hit" in result.stderr
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--debug"]])
 @pytest.mark.parametrize("error", ["EOFError", "BaseException", "GeneratorExit"])

@@ -5,6 +5,7 @@ import json
 import pytest
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_third_phase_helps_against_crashes(everyway):
     result = everyway("compare", "2pc", "3pc", "-p", "non-blocking", "--max-work", 0.5, "--on", 1)

@@ -50,6 +50,7 @@ def test_walks_are_the_same_on_both_engines(kind):
     assert kind[:-1] in {action.kind.value for action in reports[0].statistics.action_counts}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_way_to_search_has_the_same_verdicts(tmp_path, kind):

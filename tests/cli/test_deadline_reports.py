@@ -82,6 +82,7 @@ def test_a_row_of_the_table_has_the_worst_case_of_the_faults_that_it_survives(ev
     assert row in text(everyway(*TABLE, "--on", 1))
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_two_processes_find_the_same_table_and_worst_case(start):
     output, errors = start(*TABLE, "--on", 2, "--json").communicate()
@@ -98,6 +99,7 @@ def test_a_resumed_search_keeps_the_worst_case_of_a_stored_check(everyway):
     assert worst_cases(resumed["promises"]) == worst_cases(resumed["verdicts"]) == {"done": exactly(9)}
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_search_that_is_resumed_midway_ends_with_the_same_worst_case(everyway):
     stopped = values(everyway(*TABLE, "--on", 1, "--json", "--max-work", 0.1, "--checkpoint", "kept"))
@@ -243,6 +245,7 @@ def test_mutation_testing_uses_only_a_deadline_that_the_model_keeps(
     assert {mutant["noticed_by"] for mutant in report["mutants"]} - {None, "capped"} == noticed_by
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "holds", "violated"),
@@ -271,6 +274,7 @@ def test_timing_solves_for_a_length_and_beside_a_deadline_or_a_backoff(everyway,
     assert (report["holds"], report["violated"]) == ([holds], [violated])
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("command", "promise", "old", "fixed"),
     [
@@ -306,6 +310,7 @@ def test_the_option_replaces_one_declared_length(everyway, length, exit_code):
     assert sorted(lengths) == [("crashes", f"{length[:-1]} s"), ("partitions", "1 min")]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("model", "fewest"), [("Renewal", 1), ("RenewalWithShortOutages", 2)])
 def test_the_table_uses_declared_lengths_and_has_no_default(everyway, model, fewest):
@@ -363,6 +368,7 @@ def assert_only_beat_is_a_timer(report):
     assert INTERNAL_NAME.findall(report) == []
 
 
+@pytest.mark.sampled(1)
 @FAULTS_WITH_A_LENGTH
 @pytest.mark.parametrize("options", [[], ["-v"]], ids=["plain", "verbose"])
 def test_the_text_shows_no_other_clock_as_a_timeout_or_by_an_internal_name(everyway, kind, options):
@@ -371,11 +377,14 @@ def test_the_text_shows_no_other_clock_as_a_timeout_or_by_an_internal_name(every
     assert_only_beat_is_a_timer(text(result))
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_a_verbose_report_does_not_call_a_deadline_an_observer(everyway):
     result = everyway(*missed_deadline("cuts"), "-v")
     assert (result.exit_code, re.findall(r".*observer.*", result.stdout)) == (1, [])
 
 
+@pytest.mark.sampled(1)
 @FAULTS_WITH_A_LENGTH
 def test_a_diagram_shows_no_other_clock_as_a_timeout_or_by_an_internal_name(everyway, kind):
     assert everyway(*missed_deadline(kind), "--diagram", "run.svg").exit_code == 1
@@ -386,6 +395,7 @@ def test_a_diagram_shows_no_other_clock_as_a_timeout_or_by_an_internal_name(ever
     assert_only_beat_is_a_timer(" ".join(" ".join(texts).split()))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("kind", "repair"), [("crashes", "restart"), ("partitions", "heal"), ("cuts", "heal")]
 )
@@ -398,6 +408,8 @@ def test_the_json_shows_no_other_clock_as_a_timeout(everyway, kind, repair):
     assert (steps[-1]["kind"], steps[-1]["node"]) == ("step", None)
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_the_json_has_no_field_that_the_model_lacks(everyway):
     [verdict] = values(everyway(*missed_deadline("cuts"), "--json"))["verdicts"]
     changes = [change for step in verdict["trace"]["steps"] for change in step["changes"]]

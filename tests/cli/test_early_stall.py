@@ -50,6 +50,7 @@ def announce(_):
     return iter(())
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("options", [[], ["--quick"]], ids=str)
 def test_a_bug_that_follows_the_stall_is_printed_too_and_gets_the_picture(
     everyway, monkeypatch, tmp_path, options

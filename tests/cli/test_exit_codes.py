@@ -77,6 +77,7 @@ def test_negative_limits_are_refused(everyway, option):
     assert option in everyway.complaint("check", "2pc", option, "-1")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.skipif(sys.platform == "win32", reason="no SIGINT for a child on Windows")
 @pytest.mark.parametrize(
     ("pressed", "options"),

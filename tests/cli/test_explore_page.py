@@ -92,6 +92,8 @@ def run_test(source):
     test()
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_the_export_is_of_the_current_run(commit):
     with exploring(commit) as (browser, _):
         take(browser, "C asks for votes", "P2 receives")
@@ -125,6 +127,8 @@ def test_racing_steps_name_their_requests_and_the_panel_lists_each_worker():
         assert "other_workers" not in panel
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_the_export_of_overlapping_requests_is_the_run_that_is_shown():
     sources = {}
     with exploring(check(Store(), "first-wins", crashes=0)) as (browser, _):
@@ -276,6 +280,8 @@ def test_a_timed_model_says_that_it_has_only_the_runs_that_were_found():
         assert browser.errors == []
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_the_export_of_a_timed_run_says_that_it_checks_all_runs():
     with exploring(check("raft", "the-leader-is-kept", variant="timed", losses="2:append")) as (browser, _):
         note, source = export(browser)

@@ -9,6 +9,7 @@ import pytest
 from everyway.cli.terminal import BROKEN_PIPE
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "files"),

@@ -103,6 +103,7 @@ def find_flaws_in_rows(svg):
     return flaws
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "find"),

@@ -113,6 +113,7 @@ def test_every_command_is_guarded_or_exempt():
     assert {line.split()[0] for line in GUARDED}.union(*EXEMPT.values()) == COMMANDS.keys()
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("mistake", MISTAKES)
 @pytest.mark.parametrize("line", GUARDED)
 def test_the_command_reports_the_mistake(tmp_path, line, mistake):

@@ -30,6 +30,7 @@ def run(setup, error, *options):
     return subprocess.run(command, capture_output=True, text=True, timeout=50)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("setup", "error"),
     [

@@ -8,6 +8,7 @@ import pytest
 from everyway.testing import CounterexampleFound
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "name",
     ["Up.PY", "my-model.py", "2pc.py", "my model.py", "model.v2.py", "async.py", "queue.py", "__init__.py"],

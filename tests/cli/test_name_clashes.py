@@ -55,7 +55,7 @@ def option_wins(name, parameter=None):
     ],
 )
 def test_a_warning_says_which_was_set(everyway, words, name, value, option, expected):
-    done = everyway("check", TOPIC, *words.split(), "--json")
+    done = everyway("check", TOPIC, "--crashes", "0", *words.split(), "--json")
     report = json.loads(done.stdout)
     bounds = report["bounds"]
     bound = bounds["copies"] if name == "copies" else bounds["faults"][name.lstrip("_")]["count"]

@@ -42,6 +42,8 @@ def test_the_column_crash_has_the_run_in_which_the_node_stays_down(everyway, mod
     assert (cells["crashes"], cells["restarts"]) == ({"broken_by": 1}, {"survives": 0})
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_the_column_crash_is_decided_instead_of_excluded(everyway, model):
     cells = by_fault(everyway, f"{model}:Checked")
     assert cells["crashes"] == cells["restarts"]

@@ -35,6 +35,7 @@ def test_the_automatic_search_widens_the_bound_until_the_lease_expires(everyway)
     assert "✗ never two at work: violated" in result.stdout
 
 
+@pytest.mark.campaign
 def test_a_long_timer_that_does_not_matter_costs_no_tick(everyway, monkeypatch):
     monkeypatch.setattr(automatic_search, "FIRST_NOTE_SECONDS", 0)
     result = everyway("check", f"{DESIGNS}:Housekeeping", "--quick", "--on", 1, "--max-work", 4)

@@ -91,7 +91,7 @@ def test_budgets_are_restricted_to_nodes_roles_and_messages(everyway):
 
 
 def test_timeouts_and_network_can_be_chosen(everyway):
-    report = checked(everyway, "2pc", "--timeouts", "never", "--network", "fifo")
+    report = checked(everyway, "2pc", "--crashes", "0", "--timeouts", "never", "--network", "fifo")
     assert report["bounds"]["timeouts"] == "never"
     assert report["bounds"]["network"] == "fifo"
 
@@ -99,12 +99,11 @@ def test_timeouts_and_network_can_be_chosen(everyway):
 # A model's own parameters.
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "words", [["--participants", "3"], ["--participants=3"], ["--param", "participants=3"]]
 )
 def test_a_parameter_can_be_given_in_three_ways(everyway, words):
-    report = checked(everyway, "2pc", "--property", "agreement", *words)
+    report = checked(everyway, "2pc", "--crashes", "0", "--property", "agreement", *words)
     assert report["model"]["parameters"]["participants"] == 3
 
 
@@ -179,7 +178,7 @@ def switches(tmp_path):
     ],
 )
 def test_switches_need_no_value(everyway, switches, words, is_fast):
-    assert checked(everyway, switches, *words)["model"]["parameters"]["is_fast"] is is_fast
+    assert checked(everyway, switches, "--crashes", "0", *words)["model"]["parameters"]["is_fast"] is is_fast
 
 
 def test_a_choice_is_given_by_name(everyway, switches):

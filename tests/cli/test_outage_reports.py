@@ -46,11 +46,13 @@ def lease(tmp_path):
     return tmp_path / "lease.py"
 
 
+@pytest.mark.campaign
 def test_the_table_finds_the_border_of_a_lease_that_a_message_tells(everyway, lease):
     result = everyway("check", f"{lease}:Lease", "--quick", "--on", 1)
     assert "✗ never goes wrong fails at 4 " in " ".join(result.stdout.split())
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "unknown",
     [
@@ -76,6 +78,7 @@ def test_a_written_test_keeps_an_exact_length(everyway, tmp_path):
     assert 'lasting={"partitions": "5..5s"}' in written.read_text()
 
 
+@pytest.mark.campaign
 def test_a_timed_check_at_its_memory_limit_does_not_advise_spilling():
     words = ("check", "raft", "--variant", "timed", "--partitions", "1", "--terms", "4", "--memory", "150M")
     done = subprocess.run(

@@ -60,6 +60,7 @@ def test_a_closed_pipe_as_windows_reports_it():
     assert (done.returncode, done.stderr) == (141, "")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="needs /dev/full")
 @pytest.mark.parametrize(
@@ -71,6 +72,7 @@ def test_a_full_disk_is_reported_in_one_line(words):
     assert (done.returncode, done.stderr) == (2, "error: cannot write the output: No space left on device\n")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="needs a POSIX shell")
 @pytest.mark.parametrize(

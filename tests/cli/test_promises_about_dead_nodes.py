@@ -174,6 +174,7 @@ def report(everyway, model, *options):
     return " ".join(result.output.split())
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("model", "is_advised"), [("Membership", False), ("Service", True)])
 @pytest.mark.parametrize(
     "options",

@@ -56,6 +56,7 @@ def run(tmp_path):
     return run
 
 
+@pytest.mark.campaign
 def test_only_rank_zero_prints(run):
     alone, together = (run(f"check 2pc --crashes 1 --copies 1{on}") for on in ("", " --on mpi:2"))
     assert together.returncode == alone.returncode == 1
@@ -80,6 +81,7 @@ def test_a_search_resumes_on_any_number_of_ranks_after_one_died(run, monkeypatch
     assert (report["outcome"], report["statistics"]["transitions"]) == ("holds", 2700)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("mishap", "said"), [("raises", "ValueError: six"), ("cannot start", "has ended too soon")]
 )

@@ -120,6 +120,7 @@ class CopiesFixed(Copies):
     capacity = 3
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("model", "options", "expected"),
     [
@@ -161,6 +162,7 @@ class Elections(Protocol):
         return [eventually(lambda world: world["candidate"].has_won, name="elected")]
 
 
+@pytest.mark.campaign
 def test_the_check_of_a_stall_has_the_bound_from_which_it_was_found(everyway):
     result = everyway("check", f"{__file__}:Elections", "--on=1", "--max-work=2")
     assert result.exit_code == 3

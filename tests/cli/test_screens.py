@@ -62,6 +62,7 @@ def stored(name):
     return (FOLDER / f"{name}.txt").read_text(encoding="utf-8")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.campaign) for name in DRAFTS]

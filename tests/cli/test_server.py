@@ -125,6 +125,7 @@ def walk(browser, choices):
     return browser("[...document.querySelectorAll('.row .pick')].map((row) => row.textContent)")
 
 
+@pytest.mark.campaign
 @pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", [ThreePhaseCommit()], ids=["3pc"])

@@ -66,6 +66,7 @@ def opened_tab(page):
     return data["tabs"][data["chosen"]]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("row", RESULTS.values(), ids=RESULTS)
 def test_every_output_has_the_same_run_and_mark(everyway, tmp_path, monkeypatch, row):
@@ -124,6 +125,7 @@ def test_a_run_with_an_excluded_loss_is_not_the_second_answer():
     assert found["finishes"].despite_repairs.combination.faults == {"crashes": 2, "restarts": 2}
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_each_open_cell_beside_a_stall_has_a_reason():
     found = climb(str(DISPATCH), max_work=2, workers=1, fairness="restarts=none")

@@ -50,6 +50,7 @@ FOR_COPIES = ("everyway.counterexamples.causes.divergence",)
 FOR_USERS_CODE = ("everyway.counterexamples.runs.sample_runs", "everyway.explorer.mistakes.slips.detection")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [

@@ -114,7 +114,7 @@ def test_a_parameter_without_a_default_must_be_given(everyway, tmp_path):
     expected = "error: needy needs a value for --size, which has no default.\n"
     assert everyway.complaint("check", path) == expected
     assert everyway.complaint("show", path) == expected
-    assert everyway("check", path, "--size", "3").exit_code == 3  # it promises nothing
+    assert everyway("check", path, "--size", "3", "--crashes", "0").exit_code == 3  # it promises nothing
     assert "(whole number; must be given)" in everyway("check", path, "--help").stdout
 
 

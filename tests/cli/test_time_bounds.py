@@ -39,6 +39,7 @@ def test_promises_that_zones_do_not_decide_stay_unknown(everyway) -> None:
     assert "non-blocking: undecided: time bounds decide progress only if the timers" in result.stdout
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_times_are_in_the_json(everyway) -> None:
     report = json.loads(everyway(*LATE_NO, "--timeout-of", "participant=20ms", "--json").stdout)

@@ -178,6 +178,7 @@ sys.stdin.read()
 """
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("is_killed", [False, True])
 def test_no_database_or_role_is_left_behind_even_by_forks(shop, is_killed):
     before = shared(shop)

@@ -114,6 +114,7 @@ def test_a_lost_answer_makes_the_caller_try_again_and_buy_twice():
     assert crashed == {(1, 1), (2, 2), (None, 0), (None, 1)}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "faults",
     [

@@ -89,6 +89,7 @@ async def anyio_task_group(shop):
     return sum(sold)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("function", [task_group, as_completed, wait, background, anyio_task_group])
 def test_tasks_that_refer_to_each_other_are_compared(function):
     assert ends(function) == {(3, 2)}

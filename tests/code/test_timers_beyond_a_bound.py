@@ -52,6 +52,7 @@ class Alarm(Protocol):
         ]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"engine": "reference"}], ids=str)
 @pytest.mark.parametrize(

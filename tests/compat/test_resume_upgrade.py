@@ -143,6 +143,7 @@ def test_a_checkpoint_that_names_the_former_class_of_the_textbook_variant_contin
     assert result(report) == result(run_fresh(everyway, *words.split()))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("release", [one for one in since("0.3") if one not in since("0.18")])
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_with_a_partition_begins_again_because_it_lacks_the_drops(everyway, stored, release):
@@ -161,6 +162,7 @@ def test_a_checkpoint_with_the_drops_of_a_partition_continues(everyway, stored, 
     assert result(report) == result(run_fresh(everyway, *words.split()))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("release", [one for one in since("0.3") if one not in since("0.13")])
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_of_3pc_with_restarts_begins_again_because_nodes_now_ask_again(
@@ -185,6 +187,7 @@ def test_a_checkpoint_with_copies_and_simultaneous_timeouts_continues(everyway, 
     assert result(report) == result(run(everyway, "check", "bully"))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("release", [one for one in since("0.8") if one not in since("0.14")])
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_with_the_former_order_of_timeouts_begins_again(everyway, stored, release):

@@ -140,6 +140,8 @@ class Announcer(Node):
         return self.become(sent=self.sent + 1).send(["a", "b", "c"], Append(self.sent))
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_the_terminal_counts_each_message_of_a_broadcast_as_pictures_do():
     model = model_of(leader=Announcer(), a=Healthy(), b=Healthy(), c=Healthy())
     promise = always(lambda world: world["leader"].sent < 6 or not world.in_flight(Ack), name="few")

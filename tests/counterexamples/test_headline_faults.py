@@ -17,6 +17,7 @@ def run_of(model, promise, **options):
     return report, report.trace(report.verdicts[0])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("model", "promise", "options", "title"),
     [

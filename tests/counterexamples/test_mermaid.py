@@ -85,6 +85,7 @@ class Echo(Protocol):
         return [always(lambda world: world[self.text].heard == "nothing", name="silence")]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "text",

@@ -82,6 +82,7 @@ def test_graphviz_draws_the_graph_of_a_run(name: str) -> None:
     assert ElementTree.fromstring(svg).tag.endswith("svg")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("word", ["word ", "&", "\N{GRINNING FACE}", "\x00", "א→"])
 def test_no_string_is_too_long_for_graphviz(word: str) -> None:
     trace = three_phase_commit()

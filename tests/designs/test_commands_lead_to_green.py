@@ -70,6 +70,8 @@ def cases():
                 yield pytest.param(name, version, scope, marks=() if name in SAMPLE else CAMPAIGN)
 
 
+@pytest.mark.campaign_sample(30)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("name", "version", "scope"), list(cases()))
 def test_only_the_wrong_design_of_a_pair_fails(name, version, scope, tmp_path):
     assumptions = FOR_EACH_PROMISE if scope == "each" else ""
@@ -96,6 +98,7 @@ def test_a_bug_that_needs_a_cut_is_found_behind_a_known_limit_of_partitions(tmp_
     assert options == ["--outage-effects", "suspicions", "--cuts", "1", "-p", "two"]
 
 
+@pytest.mark.campaign
 def test_the_command_for_a_cut_follows_the_length_of_partitions(tmp_path):
     lines = (f'timing = Timing(lasting={{"partitions": "{length}"}})' for length in ("5s", "1s"))
     wrong, right = (FAILOVER.format(line=line) for line in lines)
@@ -173,6 +176,7 @@ class Design(Failover):
 """
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("promises", "effects"),
     [("", []), ('"two primaries", ', ["--outage-effects", "none"])],

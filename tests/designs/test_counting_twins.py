@@ -34,6 +34,7 @@ def test_a_design_with_a_counter_gets_the_verdicts_of_its_finite_twin(name, vers
     assert wrong == UNDECIDED.get((name, version), [])
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("version", "ending"),

@@ -74,6 +74,8 @@ def require_verdict(report, name, version):
         assert report.unconfirmed_trace(verdict).stall == verdict.why
 
 
+@pytest.mark.campaign_sample(15)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("name", "version"), cases(PLAIN_IN_CI))
 def test_plain_check_shows_the_bug_or_states_its_bound(name, version):
     code, text = run(name, version, "--quick", "--on=1", "--json", "--brief")
@@ -103,6 +105,7 @@ def test_a_single_check_with_a_bound_gives_the_known_verdict(name, version):
     require_verdict(check(draft[version](), bound=draft["BOUND"], **draft["FAULTS"]), name, version)
 
 
+@pytest.mark.campaign_sample(12)
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("options", [{"engine": "reference"}, {"reduce": True}, {"search": "dfs"}], ids=str)
 @pytest.mark.parametrize(("name", "version"), CASES)
@@ -127,6 +130,7 @@ def test_the_authors_own_boundary_gives_the_same_verdict(name, version):
     require_verdict(check(Bounded(), **draft["FAULTS"]), name, version)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
 @pytest.mark.parametrize(("name", "version"), cases(PLAIN_IN_CI))
 def test_an_assertion_with_a_bound_passes_only_the_right_draft(name, version, assertion):
@@ -149,6 +153,7 @@ def test_an_assertion_without_a_bound_shows_the_bug(name, caplog):
     assert failure.value.trace is not None or "The run above stalls" in caplog.text
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("name", "version"), cases(("lockout", "tickets")))
 def test_a_resumed_check_keeps_its_bound(name, version, tmp_path):
     assert run(name, version, *options_of(name), "--max-states=2", f"--checkpoint={tmp_path}")[0] == 3
@@ -157,7 +162,7 @@ def test_a_resumed_check_keeps_its_bound(name, version, tmp_path):
     assert result.exit_code == exit_code(name, version), result.output
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", [name for name, version in CASES if version == "Wrong"])
 def test_a_written_test_fails_and_keeps_the_bound(name, tmp_path):
     file = tmp_path / "test_bug.py"
@@ -200,6 +205,8 @@ def test_a_fault_without_effect_within_the_bound_is_still_tried_beyond_it(monkey
     assert search(Later, 8, quick=False).mistakes[0].combination.faults == {"losses": 1}
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_compare_states_the_bound_within_which_the_other_draft_holds(monkeypatch):
     monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: search(model, 1))
     first, *_ = compare(DRAFTS["batched_commit"]["Right"], DRAFTS["batched_commit"]["Wrong"]).differences
@@ -226,6 +233,7 @@ def test_a_bound_leaves_room_for_the_numbers_that_a_restart_skips():
     assert stall.combination.faults == {"crashes": 1, "restarts": 1}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("forgets", [True, False])
 def test_a_jump_that_is_too_far_is_never_survived_but_may_show_a_stall(forgets):
     draft = DRAFTS["skipped_numbers"]

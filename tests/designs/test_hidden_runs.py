@@ -104,6 +104,7 @@ def test_the_automatic_search_tries_one_cut_without_a_column():
     )
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "model", [runs.FailoverWithoutCuts, runs.FailoverWithoutPartitions, runs.FailoverWithShortPartitions]
@@ -140,6 +141,7 @@ def test_the_function_check_tries_only_the_faults_that_are_named():
     assert check(OneCharge()).outcome is Outcome.HOLDS
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("option", ["--max-seconds=600", "--max-states=1M", "--search=dfs"])
 def test_a_search_option_does_not_turn_the_faults_off(option):

@@ -61,6 +61,7 @@ def failing_recheck(*words):
     return recheck
 
 
+@pytest.mark.campaign_sample(30)
 @pytest.mark.campaign
 @pytest.mark.parametrize(
     ("name", "version"), [(name, one) for name in DESIGNS for one in DESIGNS[name].breaks]

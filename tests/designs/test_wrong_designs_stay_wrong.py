@@ -25,7 +25,8 @@ def law_of(rewrite):
     """Return the test of a rewrite. Only one that makes a promise meaningless may hide the run of the bug."""
     allowed = {"violated", "undecided"} if rewrite in (store_enums, store_string_enums) else {"violated"}
 
-    @pytest.mark.sampled(6)
+    @pytest.mark.campaign_sample(15)
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(("name", "version", "route"), rewritten_cases(rewrite))
     def test(name, version, route, tmp_path):
         design = rewrite(DESIGNS[name], version)
@@ -41,7 +42,8 @@ def law_of(rewrite):
 globals().update({f"test_the_bug_stays_if_you_{rewrite.__name__}": law_of(rewrite) for rewrite in REWRITES})
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.campaign_sample(40)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("names_faults", [True, False])
 @pytest.mark.parametrize("limit", LIMITS)
 @pytest.mark.parametrize(("name", "version"), WRONG)

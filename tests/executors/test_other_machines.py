@@ -62,6 +62,7 @@ def test_the_result_is_the_same_on_a_dask_cluster(cluster: Cluster) -> None:
     assert there | {"seconds": 0} == here | {"seconds": 0}
 
 
+@pytest.mark.campaign
 def test_claims_are_decided_on_a_dask_cluster(cluster: Cluster) -> None:
     here, there = (
         [
@@ -83,6 +84,7 @@ def test_a_worker_that_dies_loses_nothing(cluster: Cluster) -> None:
     assert (len(found.noticed), len(found.unnoticed)) == (3, 6)
 
 
+@pytest.mark.campaign
 def test_a_lost_scheduler_is_a_usage_error(cluster: Cluster) -> None:
     def kill_scheduler(run: Any) -> None:
         if run.attempts:

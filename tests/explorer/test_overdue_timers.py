@@ -108,6 +108,7 @@ def test_a_promise_is_undecided_and_names_the_timer_if_the_second_search_reaches
     )
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_timer_is_overdue_in_a_loop_of_hundreds_of_states():
     ring = Automaton((*((phase, "choice", (phase + 1) % 300) for phase in range(300)), (0, "choice", 300)))
@@ -259,6 +260,7 @@ def test_a_false_violation_that_ends_the_first_search_leaves_no_promise_undecide
     assert [verdict.outcome for verdict in decided.verdicts] == [Outcome.HOLDS, Outcome.HOLDS]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "expected"), [("B", Outcome.HOLDS), ("A", Outcome.VIOLATED)])
 def test_the_automatic_search_agrees(name, expected):

@@ -88,6 +88,7 @@ def test_a_model_does_not_get_the_module_of_another_folder():
         load_module("new/gauge.py")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "command",

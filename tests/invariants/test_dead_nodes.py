@@ -85,6 +85,7 @@ class Boss(Node):
         return self.become(is_done=True)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("kind", [eventually, recoverable])
 @pytest.mark.parametrize(
     ("workers", "line"),

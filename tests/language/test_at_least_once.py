@@ -127,6 +127,7 @@ async def atomic_claim(event, ledger):
         await ledger.credit()
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("engine", slow_except(ENGINES, "auto"))
 @pytest.mark.parametrize(
     ("receiver", "outcome"),

@@ -92,6 +92,7 @@ def test_the_size_is_that_of_the_largest_copy():
     assert [name for name in parts.names() if "worker" in name] == []
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("options", [{}, {"engine": "reference"}, {"reduce": True}], ids=str)
 def test_a_given_bound_ends_the_search(options):
     assert check(Retries(), bound="api.attempt=2", crashes=0, **options).outcome is Outcome.HOLDS

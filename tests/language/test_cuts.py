@@ -138,6 +138,7 @@ def test_an_answer_travels_on_the_link_from_the_callee():
     ]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["auto", "reference"])
 def test_two_lasting_cuts_leave_a_leader_that_commits_nothing_and_is_never_replaced(engine):

@@ -52,6 +52,7 @@ def output(tmp_path_factory):
     return folder
 
 
+@pytest.mark.campaign
 def test_the_terminal_output_is_the_snapshot_and_leads_with_the_conflict(output):
     """One test for all cases, because each process of pytest-xdist would run all scenarios."""
     for name, (pattern, target, blamed) in CASES.items():

@@ -42,7 +42,7 @@ def verify(live, statements):
     live.verify_serializable(actors, on=1, within=300)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(8))
 def test_atomic_statements_are_serializable(live, seed):
     sql(ACCOUNTS)

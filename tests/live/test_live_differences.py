@@ -96,6 +96,7 @@ LEFT_WORK = {
 }
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("work", LEFT_WORK)
 def test_the_work_that_an_actor_leaves_is_run(live, work):
     connect_redis().ping()

@@ -61,6 +61,7 @@ def explore(program, crashes, *, reduce, workers=1):
             found.add(state)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 240), marks=pytest.mark.slow)])
 def test_the_reduction_loses_no_final_state(seeds, monkeypatch):
     monkeypatch.setattr(dpor, "MAX_OPEN_NODES", 5)  # so that both orders of the search are used

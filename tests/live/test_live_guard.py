@@ -302,6 +302,7 @@ LATE_WRITES = """
 """
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("listener", ["tcp"], indirect=True)
 @pytest.mark.parametrize(("options", "attempts"), [("", 2), ("--races -p xdist.plugin -n1", 6)])

@@ -37,6 +37,7 @@ def test_a_missing_server_gives_one_message(tmp_path):
     assert "ConnectionError" not in output
 
 
+@pytest.mark.campaign
 def test_django_with_migrations_under_xdist(tmp_path):
     pytest.importorskip("pytest_django")
     files = {
@@ -141,6 +142,7 @@ def test_alembic_migrates_once_and_each_test_starts_from_its_result(tmp_path):
     assert "2 passed" in output, output
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_no_process_or_file_outlives_an_interrupted_search(tmp_path, number):
     test = """

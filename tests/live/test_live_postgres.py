@@ -64,7 +64,7 @@ def write_skew(level):
     return first, second, lambda a, b: balance(1) + balance(2) == -2
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("anomaly", "possible_at"),

@@ -16,7 +16,7 @@ CREATE TRIGGER added AFTER INSERT OR TRUNCATE ON tenant EXECUTE FUNCTION add_sch
 HAS_SCHEMA = "SELECT to_regnamespace('new') IS NOT NULL"
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "is_changed"),
@@ -42,6 +42,7 @@ def test_a_change_of_the_schema_is_undone(live, change, is_changed):
     assert sql(is_changed) == [(False,)]
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_two_replicas_that_create_a_table_if_it_does_not_exist_can_collide(live, monkeypatch):
     def migrate(lock):

@@ -16,6 +16,7 @@ def results(live, actor, **options):
     return outcomes(live, {"a": actor}, lambda run: run.results["a"], **options)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("autocommit", [True, False])
 def test_other_sessions_run_between_the_statements_of_one_string(live, autocommit):

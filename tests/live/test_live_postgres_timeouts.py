@@ -31,6 +31,7 @@ def endings(live, a, b):
     return outcomes(live, actors, lambda run: (run.results["a"], run.results["b"]))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("setting", "ending"),
     [

@@ -163,6 +163,7 @@ def client(live):
         yield entered
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("path", ["/pooled", "/threaded"])
 def test_actors_can_use_an_entered_test_client(live, client, path):

@@ -22,6 +22,7 @@ RELEASES = [
 ]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "expected"),

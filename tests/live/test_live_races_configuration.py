@@ -85,6 +85,7 @@ def test_a_project_without_a_value_gets_the_variable(choose, code):
     assert choose({"app.py": code, **others, **installed}) == PRIVATE
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "code", "words"),

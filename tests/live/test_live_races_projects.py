@@ -89,6 +89,7 @@ def flask(tmp_path_factory):
     return hunt(tmp_path_factory, "flask_forum")
 
 
+@pytest.mark.campaign
 def test_django_races_are_ranked_and_no_twin_is_blamed(django):
     assert findings(django) == [
         ("duplicate", "POST /racy/refund", "store_entry", "check then insert"),
@@ -311,6 +312,7 @@ def club(tmp_path_factory):
     return hunt(tmp_path_factory, "sqlite_club")
 
 
+@pytest.mark.campaign
 def test_suites_on_sqlite_and_views_that_tests_call(club):
     assert findings(club) == [
         ("duplicate", "POST join()", "club_member", "check then insert"),
@@ -368,6 +370,7 @@ def test_notes(role):
 """
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("has_policy", [True, False])
 def test_superusers_are_named_exactly_if_a_table_has_row_level_security(tmp_path, has_policy):
     (tmp_path / "test_roles.py").write_text(ROLES)

@@ -31,6 +31,7 @@ CHANGES = [
 ]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", range(3))
 def test_the_updated_snapshot_equals_a_new_one(live, seed):
     sql(

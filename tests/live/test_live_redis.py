@@ -299,6 +299,7 @@ def test_a_blocked_reader_claims_an_entry_once_it_is_idle(live):
     assert outcomes(live, {"a": wait}, lambda run: run.results["a"]) == [1]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize(
     ("wait", "write"),

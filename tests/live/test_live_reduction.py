@@ -147,7 +147,7 @@ def compare(live, programs, *, prepare=False):
     return expected
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", TRAPS)
 def test_dependencies_that_locks_alone_miss(live, name):
@@ -175,7 +175,7 @@ def test_random_programs(live, seed):
     )
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(10))
 def test_random_programs_with_functions_views_triggers_savepoints_and_settings(live, seed):

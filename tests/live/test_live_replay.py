@@ -42,7 +42,7 @@ def is_not_counted_twice():
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("actor", [count, count_after_a_read])
 @pytest.mark.parametrize(
     ("faults", "repeated", "check"),

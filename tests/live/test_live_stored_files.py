@@ -40,6 +40,7 @@ def test_a_report_has_the_keys_of_each_release(live, tmp_path):
         assert keys_in(read_json(release, "live/lost_update.json")) - keys_in(current) == set()
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "release", [release for release, name in distinct_files("live") if name == "accepted-races.toml"]

@@ -108,6 +108,7 @@ def test_the_models_on_shared_variables_have_the_stated_results() -> None:
     assert broken["no job twice"].length == 5
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "faults",
     [
@@ -287,6 +288,7 @@ def test_a_command_that_draws_nothing_fails_the_generator(
         generator().draw_pictures(tmp_path)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_the_committed_pictures_are_up_to_date(tmp_path: Path) -> None:
     generator().draw_pictures(tmp_path)

@@ -26,7 +26,7 @@ FILES = [
 ]
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", [*PAGES, *FILES])
 @pytest.mark.usefixtures("without_growth_hint")

@@ -46,6 +46,7 @@ def test_base_eventual_is_broken_if_what_arrives_last_wins():
     assert_violated(ARRIVAL(), base_store.eventual)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("replicas", [2, pytest.param(3, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
@@ -86,6 +87,7 @@ def test_replicas_converge_after_a_partition_heals():
     assert_violated(BaseStore(replicas=2), agree, partitions=1)  # the partition may never heal
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [BaseStore, CRDT, SKEWED])
 def test_base_sec(model):
@@ -144,6 +146,7 @@ def test_base_read_your_writes():
     assert_holds(SESSIONS["roaming"](readers=0, replicas=1), base_store.reads_own_writes)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", [SessionStore, SESSIONS["sticky"]])
 @pytest.mark.parametrize(

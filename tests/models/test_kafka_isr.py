@@ -21,6 +21,7 @@ def test_nothing_that_was_acknowledged_is_lost_and_logs_agree():
     assert_holds(KafkaIsr(), [LOST, kafka_isr.logs_agree], crashes=at_most(1, "broker"), restarts=1)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "length", "faults"),

@@ -154,6 +154,7 @@ WITHOUT_FENCING = designs(
 )
 
 
+@pytest.mark.campaign_sample(250)
 @pytest.mark.sampled(8)
 @pytest.mark.parametrize(("design", "case"), list(itertools.product(WITH_DATA, CASES)))
 def test_no_verdict_differs_from_the_oracle(design, case):

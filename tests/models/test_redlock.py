@@ -78,6 +78,7 @@ def test_one_server_that_forgets_its_key_gives_two_holders():
     assert length(Redlock(), crashes=at_most(1, "server")) is None
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", ["persistent", "delayed-restart"])
 def test_persistence_and_delayed_restart_both_tolerate_a_crash(variant):

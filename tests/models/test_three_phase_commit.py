@@ -156,6 +156,7 @@ def test_3pc_asks_again_after_a_lost_inquiry():
     assert_holds(ThreePhaseCommit(2), [non_blocking, recovery], crashes=1, restarts=1, losses=2)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("participants", "faults"),
@@ -185,6 +186,7 @@ class AwaitingRetries(ThreePhaseCommit):
         return AwaitingSurvivor(coordinator="C", heirs=self.names)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_retries_that_name_whom_they_await_keep_agreement():
     assert_holds(AwaitingRetries(3), agreement, crashes=2, restarts=2)

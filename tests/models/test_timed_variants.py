@@ -68,6 +68,7 @@ def test_without_faults_the_shortest_staggered_timeout_elects_a_leader():
     assert worst_case(raft.Staggered(), "elected in time") == Fraction(150, 1000)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("deadline", "outcome"), [("660ms", VIOLATED), ("661ms", HOLDS)])
 def test_staggered_timeouts_elect_a_leader_in_the_third_candidacy_of_s2(deadline, outcome):
     # S1 crashes at 150 ms, having asked only S3. So S2 lacks the vote of S3 at 220 ms, ties with it at

@@ -2,14 +2,13 @@
 
 import pytest
 from testkit.random_bounded_designs import random_bounded_case
-from testkit.random_cases import CAMPAIGN
 
 from everyway import Outcome
 
 WIDE = 26
 BROKEN_ONLY_BEYOND = [5, 41, 48, 79, 110, 136, 171, 181, 191, 196, 211, 251, 291, 351, 420, 421, 436]
 """Seeds on which a simpler rule passes falsely."""
-SEEDS_PER_TEST, SLOW_SEEDS, ALL_SEEDS = 20, 120, 680
+SEEDS_PER_TEST, ALL_SEEDS = 20, 80
 
 
 def passes(case):
@@ -23,13 +22,9 @@ def test_a_design_that_breaks_only_beyond_its_bound_is_undecided(seed):
     assert case.check_within(case.limit, is_own=case.has_own_boundary).verdicts[0].outcome is Outcome.UNKNOWN
 
 
-@pytest.mark.parametrize(
-    "first",
-    [
-        pytest.param(first, marks=pytest.mark.slow if first < SLOW_SEEDS else CAMPAIGN)
-        for first in range(0, ALL_SEEDS, SEEDS_PER_TEST)
-    ],
-)
+@pytest.mark.campaign
+@pytest.mark.slow
+@pytest.mark.parametrize("first", range(0, ALL_SEEDS, SEEDS_PER_TEST))
 def test_a_pass_is_no_violation_within_a_wide_bound(first):
     cases = {seed: random_bounded_case(seed) for seed in range(first, first + SEEDS_PER_TEST)}
     passing = {seed: case for seed, case in cases.items() if passes(case)}

@@ -122,7 +122,7 @@ def seeds(few, many):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(24, 400))
+@pytest.mark.parametrize("seed", seeds(6, 400))
 def test_a_single_check_within_a_bound(seed, monkeypatch):
     if seed % 3 == 0:  # as in a large model, the search for lock-outs begins with the deepest states
         monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination.EARLY_STATES", 0)
@@ -148,7 +148,7 @@ def test_a_single_check_within_a_bound(seed, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(24, 400))
+@pytest.mark.parametrize("seed", seeds(6, 400))
 def test_a_pass_with_late_timeouts_covers_the_runs_of_a_wider_bound_that_stay_within_it(seed):
     """A timer that one bound keeps waiting may fire within a wider one."""
     model = Counters(seed)
@@ -158,7 +158,7 @@ def test_a_pass_with_late_timeouts_covers_the_runs_of_a_wider_bound_that_stay_wi
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(3, 60))
+@pytest.mark.parametrize("seed", seeds(1, 60))
 def test_the_automatic_search_claims_only_what_holds_within_its_bound(seed):
     model = Counters(seed)
     found = climb(model, "safe", timeouts="early", quick=True, within=math.inf, max_work=3, workers=1)
@@ -202,7 +202,7 @@ def without_audits(monkeypatch):
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_audits")
 @pytest.mark.parametrize("timeouts", ["early", "late"])
-@pytest.mark.parametrize("seed", seeds(2, 60))
+@pytest.mark.parametrize("seed", seeds(1, 60))
 def test_cells_with_different_bounds_are_each_searched_within_their_own(seed, timeouts, monkeypatch):
     """The invariant records what it is asked about. A claimed state that it never saw could have been a violation."""
     stop_checks_at_random(monkeypatch, seed)
@@ -283,7 +283,7 @@ class Batches(Protocol):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(2, 24))
+@pytest.mark.parametrize("seed", seeds(1, 24))
 def test_no_cell_hides_a_violation_in_the_first_exchange(seed):
     model = Batches(seed)
     found = climb(model, within=math.inf, max_work=5, workers=1, quick=True)

@@ -8,14 +8,14 @@ UNDECIDED = {"starved", "undecided"}
 AGREEING = {"pass": {"pass", "partial"}, "violated": {"violated", "stall"}, "error": {"error"}}
 """The answers within a bound, by the answer for the twin."""
 DEPTH_OF_PASS = 6
-IN_CI = (0, 3, 11, 13)
 MUST_BE_FOUND = (3, 99, 110, 155, 199, 243, 279, 303, 310, 315, 325, 389, 399, 451, 467, 471)
 """The first run needs a timeout in an early round, but a longer one does not. At 3, the look-ahead meets the error."""
+IN_CI = (0, 11, 13, *MUST_BE_FOUND)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "seed", [seed if seed in IN_CI else pytest.param(seed, marks=CAMPAIGN) for seed in range(500)]
+    "seed", [*IN_CI, *(pytest.param(seed, marks=CAMPAIGN) for seed in range(60) if seed not in IN_CI)]
 )
 def test_there_is_no_false_pass_and_no_false_violation(seed, record_property):
     twins = random_compared_twins(seed)

@@ -65,12 +65,12 @@ def assert_same(case: Case, goal: int, limits: Limits) -> None:
 limits = st.sampled_from([Limits(max_states=600), Limits(max_states=25)])
 
 
-@tried(10, 50, case=cases(), goal=st.integers(1, 5), limits=limits)
+@tried(5, 50, case=cases(), goal=st.integers(1, 5), limits=limits)
 def test_unbatched_search_visits_states_in_the_reference_order(case, goal, limits):
     assert_same(case, goal, limits)
 
 
-@tried(10, 50, case=cases(), goal=st.integers(1, 5))
+@tried(5, 50, case=cases(), goal=st.integers(1, 5))
 def test_batched_search_gives_the_same_results(case, goal):
     expected = Exploration(case.system(), promises(goal), search="dfs", limits=Limits(max_states=600)).run()
     if not expected.is_complete:

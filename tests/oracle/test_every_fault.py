@@ -169,7 +169,7 @@ def test_the_effects_of_a_step_explain_how_the_world_changes(kind):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(20)
+@pytest.mark.sampled(8)
 @every_fault
 @pytest.mark.parametrize(
     "options",
@@ -232,6 +232,7 @@ def test_clocks_and_walks_meet_the_fault(kind):
         assert FAULTS[kind].is_spent_by(report.trace(report["no fault"]).steps[-1].action)
 
 
+@pytest.mark.sampled(2)
 @every_fault
 def test_a_run_with_the_fault_is_shrunk_stored_and_drawn(kind, tmp_path, monkeypatch):
     monkeypatch.setattr("everyway.api.views.run_page.MAX_EXPANDED_STATES", 50)

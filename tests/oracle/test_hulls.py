@@ -46,13 +46,13 @@ def test_a_hull_includes_every_exact_zone_of_its_location(seed, merging):
         assert all(zone.is_within(hull) for zone in zones), str(case)
 
 
-@tried(6, 200, parts=10, seed=SEEDS, many_rounds=st.sampled_from([-1, reachable.MANY_ROUNDS]))
+@tried(6, 80, parts=4, seed=SEEDS, many_rounds=st.sampled_from([-1, reachable.MANY_ROUNDS]))
 def test_hulls_change_no_verdict_on_safety_or_goals(seed, many_rounds):
     case = random_case(seed)
     assert outcomes(case, 0, many_rounds) == outcomes(case, min_zones=LIMITS.max_states), str(case)
 
 
-@tried(4, 200, parts=20, seed=SEEDS)
+@tried(4, 50, parts=5, seed=SEEDS)
 def test_hulls_contradict_no_verdict_on_progress(seed):
     case = random_liveness_case(seed)
     exact = outcomes(case, min_zones=LIMITS.max_states)

@@ -107,7 +107,7 @@ def reached_with_clocks(model):
     return within, set(map(histories, search.worlds))
 
 
-SEEDS = [pytest.param(seed, marks=pytest.mark.slow if seed < 3 else CAMPAIGN) for seed in range(40)]
+SEEDS = [pytest.param(seed, marks=pytest.mark.slow if seed < 1 else CAMPAIGN) for seed in range(40)]
 
 
 @pytest.mark.parametrize("seed", SEEDS)

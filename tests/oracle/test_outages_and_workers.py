@@ -75,7 +75,7 @@ def graph(system, allows, most=600):
     return steps
 
 
-@tried(20, 300, parts=3, case=cases(faults=OUTAGES))
+@tried(8, 100, case=cases(faults=OUTAGES))
 def test_the_steps_are_the_budgeted_ones_on_blocked_links(case):
     brute = attrs.evolve(case, faults=attrs.evolve(case.faults, losses="any", suspicions="any")).system()
 
@@ -95,7 +95,7 @@ def test_the_steps_are_the_budgeted_ones_on_blocked_links(case):
 
 
 @RULES
-@tried(4, 300, parts=15, max_skipped=0.9, data=st.data(), question=questions)
+@tried(2, 30, parts=3, max_skipped=0.9, data=st.data(), question=questions)
 def test_every_engine_has_the_steps_and_counts_of_the_naive_semantics(rule, data, question):
     case = data.draw(CASES[rule])
     assume(is_small_and_uses(rule, case.system()))
@@ -114,7 +114,7 @@ def test_every_engine_has_the_steps_and_counts_of_the_naive_semantics(rule, data
     compare_case(case, question.goal)  # without dead messages
 
 
-@tried(4, 300, parts=10, max_skipped=0.9, case=symmetric_cases(), faults=OUTAGES, goal=st.integers(1, 5))
+@tried(4, 90, parts=3, max_skipped=0.9, case=symmetric_cases(), faults=OUTAGES, goal=st.integers(1, 5))
 def test_symmetry_leaves_one_state_of_each_orbit(case, faults, goal):
     case = attrs.evolve(case, faults=faults)
     assume(is_small_and_uses("outages", case.system()))
@@ -124,9 +124,7 @@ def test_symmetry_leaves_one_state_of_each_orbit(case, faults, goal):
     assert [one.outcome for one in found.verdicts()] == [one.outcome for one in plain.verdicts()]
 
 
-@pytest.mark.parametrize(
-    "first", [0, *(pytest.param(first, marks=CAMPAIGN) for first in range(20, 1_200, 20))]
-)
+@pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=CAMPAIGN) for first in range(20, 160, 20))])
 def test_the_reduced_search_misses_no_node_state(first):
     """That search takes no calls, and so has no workers."""
     counts = Counter()

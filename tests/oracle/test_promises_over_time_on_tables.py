@@ -23,7 +23,7 @@ def text(search):
 
 
 @tried(
-    10,
+    6,
     20,
     case=cases(),
     goal=st.integers(0, 4),

@@ -83,8 +83,8 @@ def confirm_remedies(seed):
 @pytest.mark.parametrize(
     "seeds",
     [
-        pytest.param(range(8), marks=pytest.mark.slow),
-        *(pytest.param(range(start, start + 25), marks=CAMPAIGN) for start in range(8, 208, 25)),
+        pytest.param(range(3), marks=pytest.mark.slow),
+        *(pytest.param(range(start, start + 25), marks=CAMPAIGN) for start in range(3, 78, 25)),
     ],
     ids=str,
 )

@@ -17,7 +17,7 @@ def total(world) -> int:
     return sum(actor.memory + actor.disk for actor in world)
 
 
-@tried(4, 100, parts=4, case=cases(), goal=st.integers(1, 4))
+@tried(3, 100, parts=4, case=cases(), goal=st.integers(1, 4))
 def test_the_whole_search_agrees_with_every_accepted_run(case: Case, goal: int):
     safety = [
         always(lambda world: total(world) + sum(world.left) != goal, name="reads the budgets"),

@@ -6,16 +6,14 @@ import sys
 from pathlib import Path
 
 import pytest
-from testkit.random_cases import CAMPAIGN
 
 HERE = Path(__file__).parent
 MPIEXEC = str(Path(sys.executable).with_name("mpiexec"))
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("cases", "part", "parts"), [(1, 0, 1), *(pytest.param(15, part, 5, marks=CAMPAIGN) for part in range(5))]
-)
+@pytest.mark.parametrize(("cases", "part", "parts"), [(1, 0, 1), *((15, part, 5) for part in range(5))])
 def test_a_search_on_several_processes_is_the_same_in_every_respect(cases, part, parts):
     pytest.importorskip("mpi4py")
     program = [sys.executable, str(HERE / "searched_together.py"), str(cases), str(part), str(parts)]

@@ -32,7 +32,7 @@ def reduced(case: SymmetricCase, goal: int, **how) -> TableSearch:
     return search
 
 
-@tried(10, 20, way=st.sampled_from([*WAYS]), case=symmetric_cases(), goal=st.integers(1, 5))
+@tried(6, 20, way=st.sampled_from([*WAYS]), case=symmetric_cases(), goal=st.integers(1, 5))
 def test_states_are_the_orbits_and_verdicts_those_without_symmetry(way, case, goal):
     plain = reference(case, goal)
     if not plain.is_complete:

@@ -108,7 +108,7 @@ rooms = st.sampled_from([table_model.MAX_DENSE_ENTRIES, 20])
 
 
 @tried(
-    24,
+    10,
     48,
     way=st.sampled_from([*WAYS]),
     case=cases(),

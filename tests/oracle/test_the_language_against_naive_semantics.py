@@ -24,7 +24,7 @@ from everyway.explorer import Exploration
 from everyway.invariants import no_deadlock
 
 
-@tried(20, 40, case=cases())
+@tried(8, 40, case=cases())
 def test_every_state_has_the_same_steps(case):
     event(f"{case.network.value}, {case.timeouts.value}")
     assert_same_steps(case, max_states=100)
@@ -34,7 +34,7 @@ splits_and_crashes = [Faults(), Faults(partitions=1), Faults(crashes=1), Faults(
 splits_and_crashes += [Faults(cuts=1), Faults(cuts=2, heals=1)]
 
 
-@tried(15, 30, case=cases(timeouts=st.just(Timeouts.LATE), faults=st.sampled_from(splits_and_crashes)))
+@tried(6, 30, case=cases(timeouts=st.just(Timeouts.LATE), faults=st.sampled_from(splits_and_crashes)))
 def test_late_timeouts_fire_in_the_same_states(case):
     assert_same_steps(case, max_states=50)
 

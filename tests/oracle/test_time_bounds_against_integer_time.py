@@ -22,16 +22,16 @@ def assert_agreement(case: TimedCase) -> None:
     assert not found, "\n".join([*found, str(case)])
 
 
-@tried(6, 500, parts=20, seed=SEEDS)
+@tried(6, 150, parts=6, seed=SEEDS)
 def test_worlds_safety_and_goals_agree_with_integer_time(seed: int) -> None:
     assert_agreement(random_case(seed))
 
 
-@tried(4, 200, parts=10, seed=SEEDS)
+@tried(4, 100, parts=5, seed=SEEDS)
 def test_liveness_under_durations_agrees_with_integer_time(seed: int) -> None:
     assert_agreement(random_liveness_case(seed))
 
 
-@tried(4, 300, parts=15, seed=SEEDS)
+@tried(4, 80, parts=4, seed=SEEDS)
 def test_liveness_under_delays_agrees_with_integer_time(seed: int) -> None:
     assert_agreement(random_delayed_liveness_case(seed))

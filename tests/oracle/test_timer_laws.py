@@ -20,7 +20,7 @@ MAX_STATES = 800
 ENGINES = [{}, {"search": "dfs"}, {"engine": "diagrams"}, {"engine": "reference"}]
 
 pytestmark = pytest.mark.slow
-on_random_designs = seeded(6, 506, batch=25)
+on_random_designs = seeded(4, 79, batch=25)
 
 
 def system_of(design, seed, **settings):

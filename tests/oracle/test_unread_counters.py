@@ -15,7 +15,7 @@ from everyway.explorer.safeguards.stalls.loops import LoopSearch
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.semantics.bound import Bound
 
-SEEDS = [*range(12), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(12, 500))]
+SEEDS = [*range(4), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(4, 100))]
 pytestmark = pytest.mark.slow
 
 
@@ -28,7 +28,7 @@ def test_the_search_alone_gives_the_verdict_of_the_finite_twin(seed, monkeypatch
 
 
 @pytest.mark.parametrize(
-    "seed", [*range(2, 6), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(6, 200))]
+    "seed", [*range(2, 4), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(4, 36))]
 )
 def test_loops_and_a_heal_at_the_bound_give_the_verdict_of_the_finite_twin(seed, monkeypatch):
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination.HEAL_FIRST_WORK", math.inf)

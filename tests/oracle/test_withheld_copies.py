@@ -93,6 +93,7 @@ def test_a_finite_pipeline_loses_nothing_and_an_infinite_one_states_the_rule(see
         assert "reduce" in options or report.statistics.states == len(expected)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("network", "faults"), [("bag", Faults(duplicates=1)), ("fifo", Faults())])
 def test_the_reduced_search_keeps_to_the_limits_on_copies(network, faults):

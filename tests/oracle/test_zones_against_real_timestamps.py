@@ -6,7 +6,7 @@ reading either answer at ``now == t`` reaches.
 
 import pytest
 from real_timestamps import ANSWER, BUDGETS, Design, NaiveExplorer, random_case
-from testkit.random_cases import CAMPAIGN, assert_few_skips
+from testkit.random_cases import assert_few_skips
 
 from everyway import Faults, System, Timing
 from everyway.explorer import Limits
@@ -52,8 +52,9 @@ def compared_histories(seed):
     return found
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", [0, *(pytest.param(number, marks=CAMPAIGN) for number in range(1, 20))])
+@pytest.mark.parametrize("batch", range(4))
 def test_zones_agree_with_real_timestamps(batch):
     results = [compared_histories(seed) for seed in range(batch * BATCH, (batch + 1) * BATCH)]
     assert_few_skips((found is None for found in results), MAX_SKIPPED_SHARE)

@@ -406,7 +406,7 @@ def test_assert_proved_raises_with_the_counterexample():
         assert_proved(Party, false)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "promises"),

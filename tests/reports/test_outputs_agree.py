@@ -208,6 +208,7 @@ def of_assertion(model, faults):
     return statement("holds", (), notices)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("target", "faults", "expected"),
     [
@@ -247,6 +248,7 @@ def test_every_output_says_that_a_promise_is_empty(save):
         assert_holds(model, losses=1)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("target", "expected", "all_notices"),
     [

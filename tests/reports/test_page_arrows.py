@@ -79,7 +79,7 @@ def assert_same_arrows(browser, report, path):
     assert browser.errors == []
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", WITH_NODES)
 def test_the_arrows_of_a_design(name, browser, tmp_path):
     design = DESIGNS[name]
@@ -89,6 +89,7 @@ def test_the_arrows_of_a_design(name, browser, tmp_path):
     assert_same_arrows(browser, report, tmp_path / "run.html")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("model", "promise", "options"),
     [

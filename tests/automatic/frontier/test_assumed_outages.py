@@ -25,6 +25,7 @@ class NeedsDetector(Failover):
     assumes = assume("two primaries", suspicions=0, restarts=0)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("model", [NeedsDelivery, NeedsDetector])
 def test_a_run_with_an_effect_that_is_assumed_away_is_a_known_limit(model):
     outcome, breaks = searched(model())

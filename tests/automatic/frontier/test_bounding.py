@@ -92,6 +92,7 @@ def search(model, promise, max_work=5, **options):
     return climb(model, promise, within=math.inf, max_work=max_work, workers=1, **options)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_the_ending_and_the_json_state_the_bound_and_a_single_check_repeats_it():
     found = search(Orders(), FINE)
@@ -142,6 +143,7 @@ def test_an_assertion_chooses_no_bound_but_gives_the_keyword():
         assert_survives(Orders(), FINE, losses=1, within=2)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_resumed_search_reaches_the_same_bound(tmp_path):
     first = search(Orders(), FINE, checkpoints=tmp_path)

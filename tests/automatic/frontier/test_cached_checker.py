@@ -24,6 +24,7 @@ BUDGETS = [
 ]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "protocol",
     [

@@ -122,6 +122,7 @@ search_once = cache(search)
 ENDS = {kind: kind(ends) for kind in (eventually, recoverable)}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("kind", [eventually, recoverable])
 @pytest.mark.parametrize(
     ("model", "effect", "fails"),
@@ -146,6 +147,7 @@ def test_a_partition_that_heals_gets_its_own_answer():
     ]
 
 
+@pytest.mark.campaign
 def test_the_second_search_uses_the_tables_of_the_first():
     def count_tables():
         with mock.patch.object(tasks, "CachedChecker", wraps=tasks.CachedChecker) as built:
@@ -187,6 +189,7 @@ def test_a_known_limit_has_its_own_mark_whatever_the_outcome_of_its_promise(outc
     assert (reason in [line.text for line in results]) == (outcome is Outcome.UNKNOWN)
 
 
+@pytest.mark.campaign
 def test_one_edit_serves_all_promises_and_keeps_the_declared_fairness():
     class Strong(Right):
         fairness = Fairness(choices="strong")
@@ -198,6 +201,7 @@ def test_one_edit_serves_all_promises_and_keeps_the_declared_fairness():
     ]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("assumptions", [(), (assume("recovery", crashes=0),)])
 @pytest.mark.parametrize(("base", "outcome"), [(Right, Outcome.HOLDS), (Wrong, Outcome.VIOLATED)])
 def test_recovery_passes_only_the_design_that_recovers(base, outcome, assumptions):
@@ -281,6 +285,7 @@ def test_the_json_of_a_single_check_has_the_second_answer(model, outcome):
     assert json.loads(result.stdout)["verdicts"][0]["with_repairs"]["outcome"] == outcome
 
 
+@pytest.mark.campaign
 def test_fair_restarts_are_not_advised_to_a_model_that_assumes_none():
     class NeverRestarts(Wrong):
         assumes = (assume(restarts=0, partitions=0),)
@@ -288,6 +293,7 @@ def test_fair_restarts_are_not_advised_to_a_model_that_assumes_none():
     assert list(advise_on_repairs(search(NeverRestarts))) == []
 
 
+@pytest.mark.campaign
 def test_a_declared_limit_on_blocking_says_that_recovery_is_not_checked():
     class MayBlock(Wrong):
         assumes = (assume("non-blocking", losses=0, crashes=0, partitions=0),)

@@ -110,6 +110,7 @@ def test_an_unsound_inference_is_noticed(injected, model):
             verify(model, frontier)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("model", [Ordered(), Connected(), Once()], ids=lambda model: type(model).__name__)
 def test_the_oracle_accepts_the_sound_inferences(model):
     frontier = search(model)

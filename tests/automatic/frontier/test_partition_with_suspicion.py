@@ -48,6 +48,7 @@ class WithCuts(Failover):
     assumes = (assume(losses=0, duplicates=0, partitions=0, cuts=1),)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("model", "faults"), [(Failover, {"partitions": 1}), (WithCuts, {"cuts": 1, "suspicions": 1})]
 )

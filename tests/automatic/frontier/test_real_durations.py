@@ -18,6 +18,7 @@ from everyway.language import Faults
 QUICK = {"within": math.inf, "quick": True, "stop_at_bug": True, "workers": 1}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "promise"),

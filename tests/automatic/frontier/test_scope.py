@@ -153,6 +153,7 @@ class WithBoundary(Upload):
         return [always(lambda world: is_stored(world) or world["client"].tries < 2, name="p")]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [WithPremise, WithFinal, WithBoundary])
 def test_the_cell_of_a_promise_that_reads_a_budget_agrees_with_single_checks(model):

@@ -20,6 +20,7 @@ def search(model, max_work, *promises, **options):
     )
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_bug_that_needs_one_more_term_is_found_early():
     class VotesByLength(Raft):

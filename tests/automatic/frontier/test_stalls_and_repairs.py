@@ -109,6 +109,7 @@ def test_the_run_of_a_stall_takes_the_restart_that_is_fair():
     assert trace.states[-1].is_up("shop")
 
 
+@pytest.mark.campaign
 def test_plain_check_says_that_a_heal_ends_the_stall_and_still_decides_restarts():
     found = search(Right, fairness=Fairness(restarts="weak"))
     assert (
@@ -133,6 +134,7 @@ def test_a_node_that_stays_down_hides_no_stall(monkeypatch):
     assert [(one.promise, one.breaker, one.is_stall) for one in comparison.differences] == [("ends", 1, True)]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("given", [{"losses": 3}, {"losses": 1, "duplicates": 1}])
 def test_a_stall_is_named_and_classified_by_its_own_faults_if_the_search_starts_with_more(given):
     class Assuming(Wrong):

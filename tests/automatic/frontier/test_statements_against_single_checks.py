@@ -118,6 +118,7 @@ class Asynchronous(Generated):
 SEEDS = [2, *(pytest.param(seed, marks=CAMPAIGN) for seed in (1, 3, 4, 5))]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("kind", [Generated, Asynchronous])
 def test_single_checks_confirm_the_frontier_of_a_generated_system(seed, kind):

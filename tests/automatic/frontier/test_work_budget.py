@@ -42,6 +42,8 @@ class ForgetfulExecutor(Executor):
         return future
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_the_result_does_not_depend_on_the_workers_caches():
     found = search(TwoPhaseCommit(), 0.7)
     assert (found.ended_by, found.is_done, found.is_interrupted) == (Ending.MAX_WORK, False, False)
@@ -49,6 +51,7 @@ def test_the_result_does_not_depend_on_the_workers_caches():
     assert without_time(search(TwoPhaseCommit(), 0.7, ForgetfulExecutor())) == without_time(found)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", [None, "commit-on-majority"])
 def test_the_result_does_not_depend_on_the_number_of_workers(variant):

@@ -74,6 +74,7 @@ def test_production_code_is_mutated_but_its_clients_and_fakes_are_not() -> None:
     }
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
 def test_an_undetected_mutant_comes_with_a_run_that_shows_the_difference(workers: int) -> None:

@@ -97,6 +97,7 @@ def test_an_unconfirmed_violation_is_undecided_and_has_its_run(model):
     assert len(report.unconfirmed_trace(report.verdicts[0]).steps) == 3
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [Jobs, BoundedJobs])
 def test_plain_check_agrees_also_after_a_resume(model, tmp_path):

@@ -61,6 +61,7 @@ def test_no_assertion_passes(assertion):
         assertion(Backlog("2.9s"), overflows, bound=BOUND, losses=0)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("period", "why"), [("2.9s", beyond(61)), ("3.1s", "")])
 def test_the_automatic_search_looks_beyond_a_given_bound(period, why):
@@ -78,6 +79,7 @@ def test_the_command_for_a_fix_passes_only_if_the_bug_is_gone():
     assert outcomes == [Outcome.UNKNOWN, Outcome.UNKNOWN, Outcome.UNKNOWN, Outcome.HOLDS]
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_no_remedy_only_moves_the_overflow():
     report = check(Backlog(), bound={"producer.sent": 7})

@@ -29,6 +29,7 @@ def test_promises_about_nodes_need_only_the_reduced_search():
     assert statistics.alike == "S1, S2 and S3"
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_multi_paxos_survives_any_number_of_crashes_and_restarts():
     report = check(MultiPaxos(), crashes="any", restarts="any", reduce=True)
@@ -55,6 +56,8 @@ def test_a_small_model_gets_its_shortest_counterexample_which_can_be_drawn(tmp_p
     assert "<html" in reduced.draw(tmp_path / "run.html").read_text(encoding="utf-8")
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_a_large_model_gets_the_shrunk_run_of_the_reduced_search(tmp_path, monkeypatch):
     monkeypatch.setattr(routes, "SMALL_STATES", 5)
     report = check(VoteTwice(), "election safety", reduce=True)
@@ -144,6 +147,7 @@ def test_at_the_default_limit_on_states_it_is_tried_without_being_asked_for(monk
     assert (list(outcomes(mixed).values()), mixed.is_complete) == ([Outcome.HOLDS, Outcome.UNKNOWN], False)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_large_check_names_the_option(monkeypatch):
     monkeypatch.setattr(wording, "MIN_STATES_TO_SUGGEST_REDUCTIONS", 1_000)

@@ -150,7 +150,7 @@ def climb_up(model, folder, workers=1, **options):
     climb(model, within=600, workers=workers, checkpoints=folder, on_progress=stop_after(2, 10**9), **options)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("run", [search, pytest.param(climb_up, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("case", CASES)
 def test_a_search_resumes_only_while_its_inputs_are_unchanged(project, tmp_path, run, case):
@@ -173,6 +173,7 @@ def test_a_file_that_only_a_worker_process_read_counts(project, tmp_path):
         climb_up(made.model(), tmp_path / "kept", workers=2, resumes=True)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("run", [search, climb_up])
 def test_a_project_can_be_moved_and_its_files_still_count(project, tmp_path, run):
     made = project({"top": "WHERE = str(HERE)", "handler": "WHERE and from_file()"})

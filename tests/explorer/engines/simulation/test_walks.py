@@ -156,6 +156,7 @@ def test_every_choice_is_equally_likely():
 # The same with every engine.
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SYSTEMS)
 def test_tables_walk_as_the_plain_semantics_do(name):

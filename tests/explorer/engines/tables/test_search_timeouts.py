@@ -53,6 +53,7 @@ def waiting(awaited, timeouts="late", **faults):
     return lambda: System(WaitingMarket(Desk(), awaited), Faults(**faults), timeouts=timeouts)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("awaited", [((), ()), (("A",), ("B",)), (("C",), ("B",)), (("B",), ("A", "B"))])
 def test_late_timeouts_that_await_other_nodes(awaited):
     reference = assert_agree(waiting(awaited, losses=1, partitions=1, heals=0), PROMISES)

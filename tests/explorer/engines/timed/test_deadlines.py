@@ -165,6 +165,7 @@ def test_five_attempts_with_backoff_take_165_seconds(drift, seconds, reduce):
     assert result(Payment(f"{seconds}s"), "in time", **options) is VIOLATED
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("timing", "milliseconds"),
     [(None, 16_000), pytest.param(Timing("1..10ms", drift="1%"), 16_180, marks=pytest.mark.slow)],

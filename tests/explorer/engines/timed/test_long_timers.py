@@ -27,6 +27,7 @@ def walked(prepared, work):
     return walks
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("faults", [RESTART, PARTITION], ids=["restart", "partition"])
 @pytest.mark.parametrize("promise", ["all are listed", "all can be listed"])
 def test_a_lock_out_is_found_and_replays_with_its_times(promise, faults):

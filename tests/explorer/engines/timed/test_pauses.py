@@ -322,6 +322,8 @@ def test_the_longest_pause_is_found_with_a_few_checks(pauses, drift, kept):
     assert found.decisions <= 12
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_every_output_shows_the_pause_on_its_node(monkeypatch):
     monkeypatch.setattr("everyway.api.views.run_page.MAX_EXPANDED_STATES", 50)
     report = check(Unfenced(), [stale_write], pauses="1:A")

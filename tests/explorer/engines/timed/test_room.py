@@ -66,6 +66,7 @@ def codes(report):
     return [notice.code for notice in report.notices if "bound" in notice.code]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("monitor", [designs.Constant(5), designs.Told(5)], ids=["constant", "told"])
 @pytest.mark.parametrize("is_own", [False, True], ids=["bound", "within_boundary"])
 @pytest.mark.parametrize("others", [{}, {"janitor": designs.Janitor("1h")}], ids=["alone", "janitor"])
@@ -88,6 +89,7 @@ def test_time_that_a_field_counts_needs_room_too(monitor, faults):
     assert beating(monitor, 2, **faults).outcome is Outcome.UNKNOWN
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("length", ["30..60s", "10..20min"])
 def test_a_crash_that_cannot_end_within_the_bound_withholds_the_pass_only_if_its_end_matters(length):
     assert rebooting("at once", length).outcome is Outcome.UNKNOWN
@@ -119,6 +121,7 @@ def test_a_boundary_is_doubled_twice_although_each_exit_has_a_twin(period, outco
     assert check(Bounded(period)).outcome is outcome
 
 
+@pytest.mark.sampled(1)
 def test_a_bound_with_room_needs_no_further_search(monkeypatch):
     monkeypatch.setattr(wider_bounds, "MAX_DOUBLINGS", 0)
     report = beating(designs.Constant(60), 8, losses=2)

@@ -35,6 +35,7 @@ def doomed(timed: TimedSystem) -> tuple[dict[Any, list[tuple[Any, Any]]], set[An
     return steps, found
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "faults", "timeouts"),

@@ -100,6 +100,7 @@ def test_a_pass_says_when_the_partition_heals(heals_first):
     assert verdict.why == "the partition heals while client.attempt ≤ 4"
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("model", "options"),
     [
@@ -254,6 +255,7 @@ class ReplayWindow(Retries):
         return {"client": Client(NEVER), "server": BanningServer(self.window)}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("window", [6, 100])
 def test_a_backlog_is_also_delivered_out_of_order(heals_first, window):

@@ -112,6 +112,7 @@ def verdicts_on(worker):
     return check(Probation(worker), PROMISES, bound=BOUND).verdicts
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "worker",
     [Worker(lambda n: n > 0), Raising(lambda n: n > 0), Direct(lambda n: n > 5)],
