@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from attrs import frozen
 
 from everyway.answer.case import case_of
 from everyway.counterexamples.explaining.headline import describe_variant
-from everyway.explorer import Check, Outcome
+from everyway.explorer import Check, Outcome, Verdict
 from everyway.explorer.conclusion.bound_trial import assumes_endless_traffic
 from everyway.explorer.control.memory import limiting_setting
 from everyway.explorer.control.stop_reason import StopReason
@@ -19,6 +19,7 @@ from everyway.explorer.verdict import UndecidedBy
 from everyway.language import System
 from everyway.language.faults import FAULTS
 from everyway.language.semantics.bound import MESSAGES
+from everyway.language.time.timing import states_pauses, tries_pauses
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import enumerated
 
@@ -41,6 +42,7 @@ def advise_on_check(report: CheckRecord, *, in_python: bool) -> list[str]:
     lines = [
         *_LimitAdvice(in_python).advise_on_search(report),
         *_advise_on_waits(report),
+        *_advise_on_pauses(report.check, report.verdicts),
         *advise_on_failure(report, in_python=in_python),
     ]
     if report.outcome is Outcome.UNKNOWN and report.stopped_by in _SIZE_LIMITS and not report.is_complete:
@@ -61,12 +63,29 @@ def _advise_on_waits(report: CheckRecord) -> Iterator[str]:
         )
 
 
+def _advise_on_pauses(check: Check, verdicts: Iterable[Verdict]) -> Iterator[str]:
+    """Yield how to limit or exclude pauses, if a counterexample has one that the protocol does not state."""
+    violations = (verdict for verdict in verdicts if verdict.outcome is Outcome.VIOLATED)
+    steps = (visit.action for verdict in violations for visit in verdict.path or () if visit.action)
+    system = check.system
+    if not isinstance(system, System) or not any(map(FAULTS["pauses"].occurs_in, steps)):
+        return
+    if tries_pauses(system) and not states_pauses(system):
+        yield (
+            "by default, pauses of any length are tried. To check only one of limited length, add "
+            'lasting={"pauses": LENGTH} to the Timing of the protocol, and assume(pauses=1) to its assumes. '
+            "To check no pause, add assume(pauses=0) instead"
+        )
+
+
 def advise_on_frontier(frontier: Frontier, leading: Break | None) -> list[str]:
     """Return the advice after an automatic search with a leading run. This may run small further checks."""
     lines = advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes])
     if not frontier.check.is_of_library_model:
         lines += advise_on_repairs(frontier)
     lines += recovery_lines(frontier)
+    if leading is not None and leading.is_mistake:
+        lines += _advise_on_pauses(leading.check, [leading.verdict])
     if leading is not None and _assumes_endless_counter(leading):
         lines.append("if the counter has an end, check with only --max-states 100M")
     if frontier.open_cells and not frontier.mistakes:

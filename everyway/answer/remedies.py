@@ -57,6 +57,9 @@ SMALL_STEPS, FACTOR, MAX_FACTOR = 3, 4, 16
 """After so many values that only rule out the last run, a value is changed by the factor, up to the maximum in all."""
 LONGER_REACH, SHORTER_REACH = Fraction(2), Fraction(4, 5)
 """The range of a timeout ends at such a multiple. A period that is cut further soon meets the timeouts within it."""
+MIN_PAUSE_SECONDS = Fraction(1, 1000)
+"""No shorter limit on pauses is tried."""
+_PAUSES: DurationKey = ("length", "pauses")
 _ROUND_TIMES = (
     *(Fraction(digits, 10**decimals) for decimals in range(7, 0, -1) for digits in range(10, 100)),
     *(Fraction(count * unit) for unit, least in ((1, 10), (60, 3)) for count in range(least, 180)),
@@ -149,10 +152,18 @@ class _RemedySearch:
             is_cap, is_shortened = (kind == one and not first.is_longer for one in ("backoff", "timeout"))
             return kind != "deadline", not is_cap, is_shortened, expiries, not first.is_longer, -first.seconds
 
-        useful = [
-            one for one in self._all_candidates(trace) if self._next_change(one, -1, self.spans) is not None
-        ]
-        return sorted(useful, key=rank)
+        pauses = list(self._pause_limits(trace))
+        others = (one for one in self._all_candidates(trace) if not pauses or (one.kind, one.name) != _PAUSES)
+        ordered = [*pauses, *sorted(others, key=rank)]
+        return [one for one in ordered if self._next_change(one, -1, self.spans) is not None]
+
+    def _pause_limits(self, trace: Trace) -> Iterator[_Candidate]:
+        """Yield the length of pauses, if the run has one and nothing limits it. Such a pause outlasts any timeout."""
+        pauses = [span for span in self.spans if span.key == _PAUSES and span.most is None]
+        longest = max((trace.times[span.last] - trace.times[span.first] for span in pauses), default=0)
+        times = [time for time in reversed(_ROUND_TIMES) if MIN_PAUSE_SECONDS <= time < longest]
+        if changes := [DurationChange(frozenset([_PAUSES]), time, False, Fraction(1)) for time in times]:
+            yield _Candidate(*_PAUSES, Interval(Fraction(0), Fraction(longest)), changes)
 
     def _all_candidates(self, trace: Trace) -> Iterator[_Candidate]:
         """Yield the durations of a run. Equal timers of several nodes are one duration, and so are equal backoffs."""

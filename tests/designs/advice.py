@@ -78,5 +78,8 @@ def _call_assertion(model, use):
             getattr(testing, name)(model, **keywords)
             code, text = HOLDS, ""
         except testing.CounterexampleFound as failure:
-            code, text = (UNDECIDED if failure.trace is None else VIOLATED), str(failure)
+            code, text = (
+                (UNDECIDED if failure.trace is None else VIOLATED),
+                "\n".join([str(failure), *getattr(failure, "__notes__", ())]),
+            )
     return code, "\n".join([*(call.args[0] for call in warn.call_args_list), text])

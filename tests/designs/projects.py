@@ -107,7 +107,8 @@ def _final_class(design, case):
         parts.append(HEARTBEAT_CLASSES.replace("@everyway.timeout", f"@everyway.timeout{duration}"))
     parts.append(f'class Design({case.version}):\n    """The design under test."""')
     if design.node_names:
-        budgets = {kind: 0 for kind in DEFAULT_FAULTS if kind not in design.not_assumed} | design.faults
+        tried = [*DEFAULT_FAULTS, *(["pauses"] if "deadline(" in design.model_source else [])]
+        budgets = {kind: 0 for kind in tried if kind not in design.not_assumed} | design.faults
         parts.append(f"    assumes = (everyway.assume(**{budgets}),)")
     if case.change == "heartbeat":
         parts.append(HEARTBEAT_METHOD)

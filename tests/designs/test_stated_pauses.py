@@ -1,13 +1,16 @@
-"""Without a budget, pauses are tried only if the protocol states their number or their length.
+"""Without a budget, pauses are tried if the protocol states them or stores a deadline, unless it excludes them.
 
 Every route also withholds a pass that lacks the skew between the readers of a deadline.
 """
 
+from contextlib import nullcontext
+
 import pytest
+from designs.design import DESIGNS
 from testkit.handover import Handover
 from testkit.outage_designs import Heartbeats
 
-from everyway import Timing, assume, check, climb
+from everyway import Protocol, Timing, assume, check, climb
 from everyway.explorer.provenance.stored_request import StoredRequest, current_words
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
@@ -22,11 +25,14 @@ NO_OTHER_FAULTS = assume(losses=0, duplicates=0, crashes=0, partitions=0)
         ({}, False),
         ({"assumes": (NO_OTHER_FAULTS, assume(pauses=0))}, False),
         ({"assumes": (NO_OTHER_FAULTS, assume(pauses=1))}, True),
+        ({"assumes": (NO_OTHER_FAULTS, assume("no deadlock", pauses=0))}, True),
         ({"timing": Timing(lasting={"pauses": "2s"})}, False),
         ({"timing": Timing(lasting={"pauses": "3s"})}, True),
     ],
 )
-def test_an_assertion_tries_a_pause_only_if_its_number_or_length_is_stated(assertion, stated, is_broken):
+def test_without_a_deadline_an_assertion_tries_a_pause_only_if_pauses_are_stated(
+    assertion, stated, is_broken
+):
     model = type("Stated", (Heartbeats,), {"assumes": (NO_OTHER_FAULTS,)} | stated)()
     if is_broken:
         with pytest.raises(CounterexampleFound, match="pause"):
@@ -34,6 +40,57 @@ def test_an_assertion_tries_a_pause_only_if_its_number_or_length_is_stated(asser
     else:
         codes = [finding.code for finding in assertion(model).findings]
         assert ("no-pauses" in codes) == ("timing" not in stated)
+
+
+WRITER = DESIGNS["timed_paused_writer"].variables
+
+
+class FencingStore(WRITER["Store"]):
+    def write(self):
+        if not self.until.has_passed:
+            return super().write()
+
+
+def lease(*assumed, store=WRITER["Store"]):
+    """Return a lease with a margin of 5 s for a write that takes up to 1 s, and no limit on the length of pauses."""
+
+    class Lease(Protocol):
+        timing = Timing("0..1s")
+        assumes = (NO_OTHER_FAULTS, *assumed)
+
+        def nodes(self):
+            return {"S": store(5), "W": WRITER["Worker"]()}
+
+        def promises(self):
+            return [WRITER["late_write"]]
+
+    return Lease()
+
+
+@pytest.mark.parametrize(
+    ("model", "outcome"),
+    [
+        (lease(), "violated"),
+        (lease(assume("no deadlock", pauses=0)), "violated"),
+        (lease(assume("late write", pauses=0)), "holds"),
+        (lease(assume(pauses=0)), "holds"),
+        (lease(store=FencingStore), "holds"),
+    ],
+    ids=["not mentioned", "excluded for another promise", "excluded for it", "excluded for all", "fenced"],
+)
+@pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
+@pytest.mark.slow
+def test_a_deadline_must_survive_a_pause_unless_its_promise_excludes_pauses(model, outcome):
+    assert climb(model, max_work=1, workers=1).outcome.value == outcome
+    with pytest.raises(CounterexampleFound, match="pause") if outcome == "violated" else nullcontext():
+        assert_holds(model)
+
+
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+def test_the_failure_gives_the_longest_safe_pause_and_how_to_exclude_pauses(assertion):
+    with pytest.raises(CounterexampleFound, match=r"assume\(pauses=0\)") as raised:
+        assertion(lease())
+    assert [one.text for one in raised.value.trace.remedies] == ["Holds if pauses last at most 3.9 s."]
 
 
 @pytest.mark.parametrize(

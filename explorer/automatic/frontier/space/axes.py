@@ -16,7 +16,7 @@ from everyway.language.handler import Occasion, handlers_for
 from everyway.language.model import is_internal_field, title_of
 from everyway.language.node import Process
 from everyway.language.semantics.time_mode import TimeMode
-from everyway.language.time.timing import states_pauses
+from everyway.language.time.timing import tries_pauses
 from everyway.language.transition_system import TransitionSystem
 
 from .duration_parameters import is_duration
@@ -192,7 +192,7 @@ def _applicable_fault_axes(system: System) -> Iterator[Axis]:
         "duplicates": has_calls or not system.networks <= {Network.SET, Network.CONNECTION},
         "premature": system.timeouts.is_late and handles(Occasion.TIMEOUT),
         "suspicions": handles(Occasion.SUSPICION),
-        "pauses": bool(system.faults.pauses) or states_pauses(system),
+        "pauses": bool(system.faults.pauses) or tries_pauses(system),
     }
     if applies["pauses"] and system.time_mode is not TimeMode.DURATIONS:
         refuse_without_durations(system.replace(faults=evolve(system.faults, pauses=Budget(1))))
