@@ -21,7 +21,7 @@ import attrs
 
 from everyway.inspection.factories import omitted_factories
 from everyway.inspection.ownership import namespace_of
-from everyway.inspection.places import Place, error_place, member_place
+from everyway.inspection.places import error_place, member_place
 from everyway.inspection.references import names_in
 from everyway.inspection.source import current_source, methods_of
 from everyway.language.arguments import given_parameters
@@ -30,7 +30,7 @@ from everyway.language.declaration import Watchable, call_declaration
 from everyway.language.model import Model
 from everyway.language.node import Node
 from everyway.language.variables import cached_by_identity
-from everyway.support.errors import ModelError
+from everyway.support.errors import ModelError, Place
 
 from .determinism import SetOrder, nondeterministic_callee, set_order_was_used, source_name
 from .model_code import ModelCode
