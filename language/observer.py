@@ -18,7 +18,7 @@ class Event:
     """A step as observers see it: the action, and the acting node before and after it, as its worker sees it.
 
     If a crash interrupts a step, there are two events: the step as far as it got, and then a ``Kind.CRASH``. Only the
-    second has ``action.crashed``.
+    second has ``action.crashed``. The same holds for a pause, with ``Kind.PAUSE`` and ``action.paused``.
     """
 
     action: Action
@@ -53,6 +53,9 @@ def events_of(
         before, after, written = (
             None if node is None else view(node, action.worker) for node in (before, after, written)
         )
+    if action.paused and action.kind is not Kind.PAUSE:
+        pause = Action(Kind.PAUSE, node=action.node, paused=True, held=action.held)
+        return Event(evolve(action, paused=False, held=()), before, after), Event(pause, after, after)
     if not action.crashed:
         return (Event(action, before, after),)
     if not action.wrote:

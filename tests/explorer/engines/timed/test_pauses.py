@@ -8,8 +8,10 @@ from everyway import (
     PASSED,
     Deadline,
     Faults,
+    Kind,
     Message,
     Node,
+    Observer,
     Process,
     Protocol,
     System,
@@ -282,6 +284,32 @@ def test_a_paused_node_may_be_suspected(pauses, expected, python_zones, monkeypa
 def test_a_promise_that_compares_nodes_sees_no_change_in_a_pause():
     unchanged = every_step(lambda before, _, after: before["A"] == after["A"], name="same")
     assert outcome(Design((("A", Member()), ("M", Monitor()))), unchanged) == "holds"
+
+
+@frozen
+class PauseCounter(Observer):
+    by_kind: int = 0
+    by_flag: int = 0
+
+    def observe(self, event):
+        return PauseCounter(self.by_kind + (event.kind is Kind.PAUSE), self.by_flag + event.action.paused)
+
+
+class Counted(Design):
+    def observers(self):
+        return {"pauses": PauseCounter()}
+
+
+@never
+def miscounted(world):
+    begun, counter = 2 - world.faults_left("pauses"), world.observer("pauses")
+    return (counter.by_kind, counter.by_flag) != (begun, begun)
+
+
+@pytest.mark.parametrize("python_zones", [1, 10_000])
+def test_an_observer_sees_each_pause_once(python_zones, monkeypatch):
+    monkeypatch.setattr(runner, "AUDITED_ZONES", python_zones)
+    assert outcome(Counted((("A", Member()), ("M", Monitor()))), miscounted, "1s", pauses=2) == "holds"
 
 
 def test_a_paused_node_suspects_nobody():
