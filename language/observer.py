@@ -49,6 +49,8 @@ def events_of(
     The messages that left before a crash may reveal the written state, so observers must see it although no world
     contains it.
     """
+    if action.catches_up:  # they have already seen the end of this pause
+        return ()
     if isinstance(before, Process):
         before, after, written = (
             None if node is None else view(node, action.worker) for node in (before, after, written)

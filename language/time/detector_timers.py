@@ -41,6 +41,10 @@ class DetectorTimers:
     def _silent_together(self, node: NodeId, peer: NodeId) -> Hashable:
         """Return a key such that pairs with equal keys, if they are silent, have been so since the same step."""
         system = self._system
+        if not system.has_outages and system.faults.pauses.count == 1 and not system.faults.crashes:
+            return None
+        if node in system.pausing:
+            return node, peer
         if not system.has_outages:
             return peer
         may_crash = bool(system.faults.crashes) and system.may_strike("crashes", peer)
@@ -58,6 +62,7 @@ class DetectorTimers:
             silence
             for detector, silence in self._silences.items()
             if self._is_silent(world, detector.node, detector.callee or "")
+            or world[detector.node].open_pause is not None
         }
 
     def pending(self, world: World) -> Iterator[Timer]:

@@ -8,6 +8,9 @@ detectors differ in when they begin to count, so each bound has its own timer, a
 - The maximum counts from when the handler returns a step for the silent peer, or from its last report. That is an
   ordinary ``Timer``, whose ``callee`` is the peer. It covers a detector that begins to watch a peer only on demand.
 
+The node's own pause also counts towards the minimum, until it has caught up (``semantics/pauses.py``). It does not
+count towards the maximum, because the node may read the heartbeats that have waited before it looks at the clock.
+
 The first timer never starts after the second, so the minimum is reached when the maximum is. A false suspicion that
 spends the budget ``suspicions`` is subject to neither. A suspicion that an outage causes is no fault here, because time
 forces it, and so ``assume(suspicions=0)`` does not exclude it.

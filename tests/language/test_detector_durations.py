@@ -4,10 +4,12 @@ import pytest
 from attrs import frozen
 
 from everyway import (
+    Faults,
     ModelError,
     Node,
     Outcome,
     Protocol,
+    System,
     Timing,
     UsageError,
     always_eventually,
@@ -18,6 +20,9 @@ from everyway import (
     suspect,
     timeout,
 )
+from everyway.api.schedules import follow
+from everyway.explorer.engines.timed import runner
+from everyway.language.time.timed_system import TimedSystem
 
 
 class Peer(Node): ...
@@ -108,6 +113,34 @@ def test_the_minimum_counts_from_the_silence_and_the_maximum_from_when_the_handl
 def test_a_paused_peer_is_suspected_after_the_minimum(length, outcome):
     timing = Timing("0s", lasting={"pauses": length})
     assert verdict_of(Watcher(), noticed, pauses="2:P", timing=timing).outcome is outcome
+
+
+@pytest.mark.parametrize("python_zones", [1, 10_000])
+@pytest.mark.parametrize("pauses", ["1:W", "2:W", 2])
+@pytest.mark.parametrize(("length", "outcome"), [("3.9s", Outcome.HOLDS), ("4s", Outcome.VIOLATED)])
+def test_the_detectors_own_pause_counts_as_silence(length, outcome, pauses, python_zones, monkeypatch):
+    monkeypatch.setattr(runner, "AUDITED_ZONES", python_zones)
+    timing = Timing("0s", lasting={"pauses": length})
+    if pauses == 2:  # the pause of one node may follow that of the other
+        timing = Timing("0s", lasting={"pauses": "1.9s" if outcome is Outcome.HOLDS else "2s"})
+    assert verdict_of(Watcher(), noticed, pauses=pauses, timing=timing).outcome is outcome
+
+
+def obstacle(watcher, steps, seconds):
+    """Return why no clocks allow a pause of W from 0 s, and these steps after it; empty if they do."""
+    timed = TimedSystem(System(watching(watcher), Faults(pauses="1:W")), Timing("0s"))
+    *_, run = follow(timed.system, ["W pauses", "W resumes with unread heartbeats", *steps])
+    return timed.rejects([(visit.action, visit.state) for visit in run.path], [0, 0, *seconds])
+
+
+def test_after_its_pause_a_detector_may_take_another_step_first_but_no_time_passes():
+    steps = ["W times out: get ready", "W has paused and suspects P: notice"]
+    assert obstacle(LateWatcher(), steps, [10, 10, 10]) == ""
+    assert obstacle(LateWatcher(), steps, [9, 10, 10]) == "something is due before step 3 at 10 ticks"
+
+
+def test_its_own_pause_never_forces_a_detector_to_report():
+    assert obstacle(Watcher(), ["W hears its peers again"], [60, 60]) == ""
 
 
 def test_a_paused_detector_reports_when_it_resumes():

@@ -530,6 +530,8 @@ class IntegerTime:
             return declared.get("choices", "weak"), (action.kind, action.node, action.handler)
         if action.kind is Kind.SUSPICION:
             return "weak", (action.kind, action.node, action.about)
+        if action.kind is Kind.RESUME:
+            return "weak", (action.kind, action.node)
         if action.kind is Kind.RESTART and "restarts" in declared:
             return declared["restarts"], (action.kind, action.node)
         if action.kind is Kind.HEAL and "heals" in declared:
@@ -574,6 +576,8 @@ def ended_by(action: Action) -> Outage | None:
     """Return the outage that a step ends, if there is one."""
     if action.kind in (Kind.RESTART, Kind.WIPE):
         return Outage("crashes", action.node)
+    if action.kind is Kind.RESUME:
+        return Outage("pauses", action.node)
     if action.kind is Kind.HEAL:
         return Outage("cuts", action.link) if action.link else Outage("partitions", None)
     return None

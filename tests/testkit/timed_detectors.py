@@ -10,8 +10,11 @@ from collections.abc import Iterator
 from functools import cached_property
 from itertools import permutations
 
+from attrs import evolve
+
 from everyway import World
 from everyway.language.action import Action, Kind
+from everyway.language.node import as_declared
 from testkit.integer_time import ClockedState, IntegerTime, Outage, TimerId, timer_of
 from testkit.timed_cases import ANY, INSTANT, Bounds, HandlerSpec, PromiseSpec, TimedCase
 
@@ -39,6 +42,9 @@ FAULT_BUDGETS = [
     {"cuts": "1:B"},
     {"crashes": "1:B", "partitions": "1:A"},
     {"crashes": "1:B", "suspicions": "1:B"},
+    {"pauses": "1:A,B"},
+    {"pauses": "2:A"},
+    {"pauses": "1:A", "crashes": "1:B"},
 ]
 
 
@@ -60,9 +66,19 @@ class IntegerDetectors(IntegerTime):
         silences = {
             Outage(SILENCE, (node, peer))
             for node, peer in permutations(world.roster.names, 2)
-            if node in watchers and not (world.is_up(peer) and world.can_reach(peer, node))
+            if node in watchers and (_is_silent(world, node, peer) or world[node].open_pause is not None)
         }
-        return super().outages(world) | silences
+        pauses = {
+            Outage("pauses", node.id) for node in world if node.open_pause and "pauses" in self.case.lasting
+        }
+        return super().outages(world) | silences | pauses
+
+    def can_tick(self, state: ClockedState) -> bool:
+        """The timers of a paused node wait, and a node with unread heartbeats reads them at once."""
+        if any(action.catches_up for action, _ in self.untimed_steps(state.world)):
+            return False
+        awake = frozenset(entry for entry in state.timers if not state.world[entry[0].node].open_pause)
+        return super().can_tick(state._replace(timers=awake))
 
     def length(self, outage: Outage) -> Bounds:
         return Bounds(LONGEST_MINIMUM, None) if outage.kind == SILENCE else super().length(outage)
@@ -71,8 +87,15 @@ class IntegerDetectors(IntegerTime):
         return all(outage.kind == SILENCE for outage, _ in self.states[number].outages)
 
     def running(self, world: World) -> frozenset[TimerId]:
-        reports = (action for action, _ in self.untimed_steps(world) if self.is_timed_report(action))
-        return super().running(world) | frozenset(map(timer_of, reports))
+        """Return the timers that each node would have if it were not paused."""
+        found = set()
+        for node in world:
+            awake = evolve(world, states=tuple(as_declared(one) if one is node else one for one in world))
+            reports = (action for action, _ in self.untimed_steps(awake) if self.is_timed_report(action))
+            found |= {
+                timer for timer in (*super().running(awake), *map(timer_of, reports)) if timer.node == node.id
+            }
+        return frozenset(found)
 
     def is_too_early(self, state: ClockedState, action: Action) -> bool:
         if not self.is_timed_report(action):
@@ -87,11 +110,15 @@ class IntegerDetectors(IntegerTime):
 
     def is_fault(self, action: Action) -> bool:
         if self.is_timed_report(action):
-            return action.crashed
+            return action.crashed or action.paused
         return super().is_fault(action)
 
     def fairness_class(self, action: Action) -> tuple[str, object] | None:
         return None if self.is_timed_report(action) else super().fairness_class(action)  # its timer forces it
+
+
+def _is_silent(world: World, node: str, peer: str) -> bool:
+    return not (world.is_up(peer) and world.can_reach(peer, node)) or bool(world[peer].open_pause)
 
 
 def random_detector_case(seed: int) -> TimedCase:

@@ -4,10 +4,12 @@ import numpy as np
 
 from everyway.explorer.engines.tables.arrays import GrowingArray, RowSet
 from everyway.explorer.engines.tables.kernel import Numbers, Rows
+from everyway.explorer.engines.tables.parts import NodeValue
 from everyway.explorer.engines.tables.protocol import ProtocolTables
 from everyway.explorer.engines.tables.steps import Steps
 from everyway.explorer.liveness.reachability import Mask
 from everyway.language.action import Kind
+from everyway.language.semantics.pauses import is_behind
 
 from .world_steps import ByMove
 
@@ -18,8 +20,8 @@ class Silences:
     def __init__(self, tables: ProtocolTables) -> None:
         self._model, self._nodes = tables.model, tables.nodes
         self._links = [part for part in (tables.partition, tables.cut_links) if part is not None]
-        self._is_running = {part: GrowingArray(np.int64) for part in self._nodes}
-        """For the part of each node, whether it is up and not paused in each of its values."""
+        self._statuses = {part: GrowingArray(np.int64) for part in self._nodes}
+        """For the part of each node, the ``_status`` in each of its values."""
         self._silences = RowSet(len(self._nodes) + len(self._links))
         self._contexts = RowSet(2)
         self._is_suspicion = ByMove(self._model, lambda action: action.kind is Kind.SUSPICION)
@@ -42,8 +44,13 @@ class Silences:
 
     def _numbers(self, rows: Rows) -> Numbers:
         columns = [self._model.layout.column(rows, part) for part in self._links]
-        for part, is_running in self._is_running.items():
-            new = self._model.parts[part].values[is_running.count :]
-            is_running.add([value.is_up and not value.state.open_pause for value in new])
-            columns.append(is_running.read(self._model.layout.column(rows, part)))
+        for part, statuses in self._statuses.items():
+            new = self._model.parts[part].values[statuses.count :]
+            statuses.add(list(map(_status, new)))
+            columns.append(statuses.read(self._model.layout.column(rows, part)))
         return self._silences.add(np.column_stack(columns))[0]
+
+
+def _status(node: NodeValue) -> int:
+    """Return a number that says whether a node is up, paused and behind."""
+    return node.is_up | bool(node.state.open_pause) << 1 | is_behind(node.state) << 2
