@@ -51,12 +51,17 @@ def events_of(
     """
     if action.catches_up:  # they have already seen the end of this pause
         return ()
+    if action.finishes is not None:
+        resume = Event(Action(Kind.RESUME, node=action.node), before, before)
+        return resume, *events_of(action.finishes, before, after, written)
     if isinstance(before, Process):
         before, after, written = (
             None if node is None else view(node, action.worker) for node in (before, after, written)
         )
     if action.paused and action.kind is not Kind.PAUSE:
         pause = Action(Kind.PAUSE, node=action.node, paused=True, held=action.held)
+        if action.is_unfinished and action.kind is not Kind.RESUME and not action.kind.effects.starts_node:
+            return (Event(pause, before, after),)  # the resumption has the event of the step
         return Event(evolve(action, paused=False, held=()), before, after), Event(pause, after, after)
     if not action.crashed:
         return (Event(action, before, after),)

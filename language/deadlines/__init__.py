@@ -9,14 +9,26 @@ All deadlines that have passed are equal in the model, unlike real timestamps. S
 
 from .declaration import DeadlineDeclaration, deadline
 from .readers import DeadlineReaders
-from .value import ONLY_HAS_PASSED, PASSED, Deadline, expiry_of, label_of, labelled, timer_of_deadline
+from .value import (
+    ONLY_HAS_PASSED,
+    PASSED,
+    TESTED,
+    Deadline,
+    answering_tests,
+    expiry_of,
+    label_of,
+    labelled,
+    timer_of_deadline,
+)
 
 __all__ = [
     "ONLY_HAS_PASSED",
     "PASSED",
+    "TESTED",
     "Deadline",
     "DeadlineDeclaration",
     "DeadlineReaders",
+    "answering_tests",
     "deadline",
     "expiry_of",
     "label_of",

@@ -1,6 +1,8 @@
 """The value ``Deadline``, which refuses every use but ``has_passed``."""
 
 import sys
+from collections.abc import Callable
+from contextvars import ContextVar
 from opcode import opmap
 from types import FrameType
 from typing import NoReturn
@@ -46,6 +48,8 @@ class Deadline(_WithNotes):
     @property
     def has_passed(self) -> bool:
         """Whether the clock has reached the deadline. At the very instant, either answer is tried."""
+        if self.maker == TESTED.maker:
+            return _answer_of_tested.get()()
         if (readers := getattr(self, "_readers", None)) is not None:
             readers.note_read(self)
         return not self.name
@@ -81,6 +85,12 @@ class Deadline(_WithNotes):
 
 PASSED = Deadline()
 """A deadline in the past: the initial value of a field that holds one."""
+
+TESTED = Deadline("deadline", maker="a paused step", slot=1)
+"""A deadline that a handler has tested before a pause; see ``semantics/unfinished_steps.py``. It has no timer."""
+_answer_of_tested: ContextVar[Callable[[], bool]] = ContextVar("answer_of_tested", default=lambda: False)
+answering_tests = _answer_of_tested.set
+"""Returns a context in which the given function answers ``TESTED.has_passed``."""
 
 
 def _comparing_frame(frame: FrameType) -> FrameType | None:

@@ -17,7 +17,7 @@ from attrs import evolve, frozen
 
 from everyway.inspection.attributes import attributes_of
 from everyway.language.copying import constructor_values, with_fields
-from everyway.language.deadlines import PASSED, Deadline, DeadlineDeclaration, DeadlineReaders
+from everyway.language.deadlines import PASSED, TESTED, Deadline, DeadlineDeclaration, DeadlineReaders
 from everyway.language.map import Map
 from everyway.language.message import Call, NodeId
 from everyway.language.network import Link
@@ -90,7 +90,11 @@ def after_expiry(value: Any, expired: Deadline) -> Any:
     if expired not in deadlines_in(value):
         return value
     if isinstance(value, Node):
-        value = with_time_state(value, value.open_deadlines - {expired}, value.open_pause)
+        pause = value.open_pause
+        if pause and pause.unfinished:
+            kept = with_deadlines(pause.unfinished, lambda one: TESTED if one == expired else one)
+            pause = evolve(pause, unfinished=kept)
+        value = with_time_state(value, value.open_deadlines - {expired}, pause)
     return with_deadlines(value, lambda one: PASSED if one == expired else one)
 
 
@@ -132,7 +136,7 @@ def with_slots(
     Raises ``ModelError`` if a deadline is made for something other than one of the ``names`` of the nodes.
     """
     parts = as_declared(step.state), step.sends, writes
-    slots: dict[Deadline, Deadline] = {}
+    slots = {TESTED: PASSED}
     for new in sorted((one for one in deadlines_in(parts) if not one.slot), key=order_key):
         if new.reader and new.reader not in names:
             raise ModelError(

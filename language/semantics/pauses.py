@@ -8,6 +8,7 @@ that have waited for it, so it may suspect any peer. No time passes until it cat
 """
 
 from collections.abc import Iterable, Iterator
+from typing import Any
 
 from attrs import evolve, frozen
 
@@ -28,6 +29,8 @@ class Pause:
     held: Envelopes = ()
     calls: tuple[tuple[str, NodeId | frozenset[NodeId] | None], ...] = ()
     """For a process: ``caller`` and ``calls`` after that step."""
+    unfinished: Any = None
+    """The ``Invocation`` of a handler that has yet to access the variables; see ``unfinished_steps.py``."""
     has_ended: bool = False
     """Whether the node is only behind. The pause is then false."""
 

@@ -217,6 +217,8 @@ class Local(NamedTuple):
     down: int | None = None
     paused: int | None = None
     held: tuple = ()
+    unfinished: tuple = ()
+    """The event and the packet of a step that has found its deadline running, and then paused."""
 
 
 class State(NamedTuple):
@@ -257,7 +259,7 @@ class NaiveExplorer:
 
     def _crashed(self, state, i):
         spent = state._replace(crashes=state.crashes - 1)
-        return self._with_node(spent, i, ram=PAST, call=0, down=0, paused=None, held=())
+        return self._with_node(spent, i, ram=PAST, call=0, down=0, paused=None, held=(), unfinished=())
 
     def _sending(self, state, i, packets):
         """Yield the state after some sends, and those in which a crash or a pause comes after any number of them."""
@@ -274,7 +276,7 @@ class NaiveExplorer:
                     after._replace(pauses=state.pauses - 1), i, paused=0, held=packets[count:]
                 )
 
-    def _handled(self, state, i, event, packet=None):
+    def _handled(self, state, i, event, packet=None, *, has_tested=False):
         node, role = state.nodes[i], self._case.roles[i]
         values = {
             "disk": node.disk,
@@ -286,11 +288,21 @@ class NaiveExplorer:
         values["message"] = packet and packet.stamp
         ids = {NOTE: 0, REQUEST: node.fuel, ANSWER: packet and packet.call}
         for answer in self._at_tie:
+            rule, names = role.rules[event], []
+
+            def read(name, names=names):
+                names.append(name)
+                return values[name]
+
             found = react(
-                node, event, role.rules[event], values.get, lambda t, tie=answer: tie if t == 0 else t < 0
+                node, event, rule, read, lambda t, tie=answer: not has_tested and (tie if t == 0 else t < 0)
             )
             if found is not None:
                 fields, cell, sends = found
+                is_in_time = rule.test != "cell" and not fields["seen"][-1][1]
+                if state.pauses and is_in_time and (cell is not None or "cell" in names):
+                    spent = state._replace(pauses=state.pauses - 1)
+                    yield self._with_node(spent, i, paused=0, unfinished=(event, packet))
                 after = state if cell is None else state._replace(cell=cell)
                 after = self._with_node(after, i, timer=0 if event == TICK else node.timer, **fields)
                 packets = (Packet(kind, i, NAMES.index(to), ids[kind], stamp) for kind, to, stamp in sends)
@@ -320,6 +332,9 @@ class NaiveExplorer:
         node = state.nodes[i]
         if node.down is not None:
             yield self._with_node(state, i, down=None)
+        elif node.unfinished:
+            resumed = self._with_node(state, i, paused=None, unfinished=())
+            yield from self._handled(resumed, i, *node.unfinished, has_tested=True)
         elif node.paused is not None:
             yield from self._sending(self._with_node(state, i, paused=None, held=()), i, node.held)
         else:
@@ -360,8 +375,12 @@ class NaiveExplorer:
         def older(age, most=99):
             return None if age is None else min(age + 1, most)
 
+        def waiting(event, packet):
+            return event, packet and packet._replace(stamp=nearer(packet.stamp))
+
         nodes = tuple(
             node._replace(
+                unfinished=node.unfinished and waiting(*node.unfinished),
                 disk=nearer(node.disk),
                 ram=nearer(node.ram),
                 timer=older(node.timer, role.period),
