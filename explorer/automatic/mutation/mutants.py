@@ -159,7 +159,8 @@ _Edit = tuple[Any, str, str, Any]
 
 
 def _edits(definition: ast.AST) -> Iterator[_Edit]:
-    """Yield all mutations of a function."""
+    """Yield all mutations of a function. None overrides a switch, because that would run code that is switched off."""
+    variables = _variables_of(definition)
     for node in ast.walk(definition):
         match node:
             case ast.Call(func=ast.Attribute(attr="become"), keywords=written):
@@ -181,20 +182,44 @@ def _edits(definition: ast.AST) -> Iterator[_Edit]:
                         yield value, f"does not write {_quoted(variable)}", "elts", others
             case ast.AugAssign(op=ast.Add() | ast.Sub(), target=target):
                 yield node, f"does not write {_quoted(target)}", "value", _constant(0, node)
-            case ast.If(test=test) | ast.IfExp(test=test):
+            case ast.If(test=test) | ast.IfExp(test=test) if not _has_switch(test, variables):
                 for constant in (True, False):
                     yield node, _describe_constant(test, constant), "test", _constant(constant, test)
             case ast.BoolOp(op=op, values=values):
                 for place, part in enumerate(values):
                     constant = isinstance(op, ast.And)  # the neutral element, so the other operands decide
                     others = [*values[:place], _constant(constant, part), *values[place + 1 :]]
-                    yield node, _describe_constant(part, constant), "values", others
+                    if not _has_switch(part, variables):
+                        yield node, _describe_constant(part, constant), "values", others
             case ast.Compare(ops=[op], left=left, comparators=[right]) if type(op) in SWAPPED:
                 swapped = SWAPPED[type(op)]()
                 now = ast.Compare(left, [swapped], [right])
-                yield node, f"compares {_quoted(now)} instead of {_quoted(node)}", "ops", [swapped]
+                if not _has_switch(node, variables):
+                    yield node, f"compares {_quoted(now)} instead of {_quoted(node)}", "ops", [swapped]
             case ast.BinOp(op=ast.Add() | ast.Sub(), right=ast.Constant(value=1) as right):
                 yield node, f"takes {_quoted(node.left)} for {_quoted(node)}", "right", _constant(0, right)
+
+
+def _variables_of(definition: ast.AST) -> set[str]:
+    """Return the names through which a function reads the state: its arguments, its local variables and ``super``."""
+    variables = {"super"}
+    for node in ast.walk(definition):
+        match node:
+            case ast.arg(name) | ast.Name(name, ast.Store()) | ast.MatchAs(name=str(name)):
+                variables.add(name)
+    return variables
+
+
+def _has_switch(test: ast.expr, variables: set[str]) -> bool:
+    """Return whether a condition has an operand that no step can change, such as ``DRY_RUN`` or ``self.DEBUG``."""
+    match test:
+        case ast.BoolOp(values=operands):
+            return any(_has_switch(operand, variables) for operand in operands)
+        case ast.UnaryOp(ast.Not(), operand):
+            return _has_switch(operand, variables)
+        case ast.Attribute(attr=name) if name.isupper():
+            return True
+    return variables.isdisjoint(node.id for node in ast.walk(test) if isinstance(node, ast.Name))
 
 
 def _current_value(target: ast.Attribute | ast.Subscript) -> ast.expr:

@@ -3,9 +3,10 @@
 from typing import Any
 
 import pytest
+from attrs import frozen
 from testkit.transfer import Careful, Transfer
 
-from everyway import Node, Protocol, System, strength
+from everyway import Node, Protocol, System, choice, durable, strength
 from everyway.code import client, process, service
 from everyway.explorer.automatic.mutation.mutants import mutants_of
 from everyway.models.job_table import JobTable
@@ -110,3 +111,29 @@ def test_a_mutation_is_undone_if_a_time_limit_aborts_its_preparation(monkeypatch
         pass
     system = System(Transfer())
     assert [after["ann"].euros for _, after in system.steps(next(system.initial()))] == [0, 1]
+
+
+DRY_RUN, LEVEL = True, 0
+
+
+@frozen
+class Logger(Node):
+    DEBUG = False
+    count: int = durable(0)
+
+    @choice
+    def log(self):
+        if self.count and not DRY_RUN:
+            raise AssertionError
+        if LEVEL > 0 or self.DEBUG:
+            raise AssertionError
+
+
+class Logging(Protocol):
+    def nodes(self):
+        return {"logger": Logger()}
+
+
+def test_no_mutant_runs_code_that_is_switched_off() -> None:
+    changes = {one.words for one in mutants_of(Logging()) if one.method == "Logger.log"}
+    assert changes == {"takes 'self.count' for true"}
