@@ -4,11 +4,13 @@ A proof must not be easier to get for a mistaken model than a check is. So small
 check does. Their verdicts are not used.
 """
 
+import time
 from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.check_limits import CheckLimits
 from everyway.explorer.control.interrupts import propagating_interrupts
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
@@ -88,7 +90,8 @@ def admit(
         Verdict(one.property, Outcome.HOLDS) if one.outcome is Outcome.UNKNOWN else one
         for one in decision.verdicts
     ]
-    concluded = conclude(asked, presumed, findings, doubts={}, probe=probe).findings
+    with CheckLimits.of(limits, time.monotonic()).applied():
+        concluded = conclude(asked, presumed, findings, doubts={}, probe=probe).findings
     return tuple(one if kind_of(one.code).is_mistake else evolve(one, promises=()) for one in concluded)
 
 

@@ -1,48 +1,54 @@
-"""Withholds a pass if a handler, an action, a function or a premise is dead, as behind a guard that is never true.
+"""Withholds a pass if a handler, a message, an action, a function or a premise is dead, as behind a false guard.
 
-A part that one check does not use is often recovery code. So it counts as dead only if it also stays unused under one
-fault of each kind, with other parameters or switches, and in the other models of its file. These searches are short.
-They only have to find one use of each part, and a part that they miss can be listed in ``may_be_unused``.
+A part that one check does not use is often recovery code. So it counts as dead only if it also stays unused in the
+checks of ``related_checks.py``. These searches are short. They only have to find one use of each part, and a part that
+they miss can be listed in ``may_be_unused``.
 """
 
 import ast
-import sys
-from collections.abc import Generator, Hashable, Iterable, Iterator, Sequence
-from contextlib import closing, suppress
+import time
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
-from typing import Any
+from types import FunctionType
+from typing import Any, NamedTuple
 
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.check_limits import current_limits
+from everyway.explorer.control.deadline import try_until
+from everyway.explorer.control.interrupts import is_interrupted
 from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.mistakes.vacuity import (
     DEAD_ACTION,
     IDLE_HANDLER,
     IDLE_TIMEOUTS,
+    IGNORED_MESSAGE,
     UNMET_PREMISE,
+    UNRECEIVED_MESSAGE,
     UNSENT_MESSAGE,
     notices,
 )
 from everyway.explorer.resolvers.unused_names import declared_unused
-from everyway.inspection.references import names_in
+from everyway.inspection.classes import with_subclasses
 from everyway.inspection.source import definition_of
-from everyway.invariants.machinery.property import Property, PropertyKind
-from everyway.language import Budget, EverywayError, Faults, Model, Shared, System
-from everyway.language.arguments import with_parameters
+from everyway.invariants.machinery.property import Property
+from everyway.language import EverywayError, Kind, Model, Shared, System
 from everyway.language.finding import Basis, Finding
-from everyway.language.handler import Occasion, handlers_for, handlers_of, message_types
+from everyway.language.handler import Occasion, handlers_for, handlers_of, message_handlers, message_types
 from everyway.language.node import role_of
-from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import action_names
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import enumerated, hyphenated, spaced
 
 from .further_search import search_briefly
+from .related_checks import related_models, with_all_faults, with_each_fault
 
 DEAD_PART = "dead-part"
 DEAD_FUNCTIONS = ("function-never-ran", "function-never-ended", "function-always-raises")
 """The notices about production code. A function is used once it has returned."""
+UNHANDLED_MESSAGES = (IGNORED_MESSAGE, UNRECEIVED_MESSAGE)
 FIRST_STATES = 2_000
 """The size of the first searches of each model, which find most uses."""
 FIRST_WORK, LAST_WORK = 0.2, 1.0
@@ -51,38 +57,46 @@ MAX_RELATIVES = 30
 """The most other models and parameter values that are searched."""
 
 Part = Hashable
-"""The function of a handler or an action, a class of messages, the name of a promise with a premise, or the result
-of ``_function_part``."""
+"""The function of a handler or an action, a class of messages, a ``_Handling``, the name of a promise with a premise,
+or the result of ``_function_part``."""
+
+
+class _Handling(NamedTuple):
+    """The part that is used when some handler takes a step for a message of a class."""
+
+    message: type
 
 
 def with_dead_parts(check: Check, promises: Sequence[Property], findings: Sequence[Finding]) -> list[Finding]:
     """Return some findings, with a notice for each part that they call unused and that no further search uses.
 
-    That notice replaces the original one, unless a report adds the guard of a handler to it.
+    That notice replaces the original one, unless a report adds the guard of a handler to it. All searches end at the
+    deadline of the running check, or after an interrupt.
     """
     suspects = {
         notice: parts for notice in notices(findings) if (parts := _parts_in(notice, check, promises))
     }
     suspects = {notice: parts for notice, parts in suspects.items() if not any(map(_is_of_library, parts))}
-    with closing(_searches(evolve(check, properties=promises))) as searches:
-        while suspects and (search := next(searches, None)):
-            further, max_work = search
-            defined = _defined_parts(further)
-            defined |= {part for notice in suspects if (part := _function_part(notice, further.system))}
-            if any(parts & defined for parts in suspects.values()):
-                with suppress(EverywayError):  # the model need not be written for these faults
-                    used = _used_parts(further.system, search_briefly(further, max_work).search.statistics)
-                    used |= _returned_functions(further.system, suspects)
-                    suspects = {notice: parts for notice, parts in suspects.items() if not parts & used}
+    if not suspects:
+        return list(findings)
+    search = _UseSearch(evolve(check, properties=promises), suspects)
+    is_finished = bool(try_until(current_limits().deadline, search.run))
+    dead = search.suspects
     kept = [
-        one
-        for one in findings
-        if one not in suspects or one.code in (IDLE_HANDLER, IDLE_TIMEOUTS, DEAD_ACTION)
+        one for one in findings if one not in dead or one.code in (IDLE_HANDLER, IDLE_TIMEOUTS, DEAD_ACTION)
     ]
-    return [*kept, *(_withholding(notice, check.system) for notice in suspects)]
+    named = [notice for notice in dead if not _has_only_dead_handlers(notice, check.system, dead.values())]
+    return [*kept, *(_withholding(notice, check.system, is_finished=is_finished) for notice in named)]
 
 
-def _withholding(notice: Finding, system: TransitionSystem) -> Finding:
+def _has_only_dead_handlers(notice: Finding, system: TransitionSystem, dead: Iterable[set[Part]]) -> bool:
+    """Return whether a notice is about a message whose handlers all have a notice of their own."""
+    if notice.code not in UNHANDLED_MESSAGES:
+        return False
+    return _expected_handlers(_messages_named(notice.subject, system), system) <= set().union(*dead)
+
+
+def _withholding(notice: Finding, system: TransitionSystem, *, is_finished: bool) -> Finding:
     dead = Finding(DEAD_PART, notice.text, rests_on=Basis.SAMPLE, subject=notice.subject, role=notice.role)
     if notice.code in DEAD_FUNCTIONS:
         return dead
@@ -90,10 +104,13 @@ def _withholding(notice: Finding, system: TransitionSystem) -> Finding:
     if notice.code == IDLE_TIMEOUTS:
         entries = list(dict.fromkeys(name for _, name in _timeouts(system)))
         fact = f"{'timeouts' if entries[1:] else 'timeout'} {enumerated(entries)} never fired"
-    if notice.code == UNSENT_MESSAGE:
+    if notice.code in (UNSENT_MESSAGE, *UNHANDLED_MESSAGES):
         entries = [_messages_named(notice.subject, system)[0].__name__]
-    faults = ", even with one fault of each kind" if isinstance(system, System) else ""
-    text = f"{fact}{faults}; if that is intended, add {enumerated([*map(repr, entries)])} to may_be_unused"
+    if not is_finished:
+        fact += ", and the search for a use with other faults or parameters was cut short"
+    elif isinstance(system, System):
+        fact += ", even with one fault of each kind"
+    text = f"{fact}; if that is intended, add {enumerated([*map(repr, entries)])} to may_be_unused"
     return evolve(dead, text=text, promises=[notice.subject] if notice.code == UNMET_PREMISE else None)
 
 
@@ -109,6 +126,9 @@ def _parts_in(notice: Finding, check: Check, promises: Sequence[Property]) -> se
         return {getattr(type(system), notice.subject)}
     if notice.code == UNSENT_MESSAGE:
         return set(_messages_named(notice.subject, system))
+    if notice.code in UNHANDLED_MESSAGES:
+        messages = _messages_named(notice.subject, system)
+        return set(map(_Handling, messages)) if _expected_handlers(messages, system) else set()
     if notice.code == IDLE_HANDLER:
         kinds = (kind for kind in system.node_classes if role_of(kind) == notice.role)
         handlers = {getattr(kind, notice.subject) for kind in kinds if hasattr(kind, notice.subject)}
@@ -129,6 +149,19 @@ def _timeouts(system: Any) -> list[tuple[type, str]]:
     ]
 
 
+def _expected_handlers(messages: Iterable[type], system: Any) -> set[Part]:
+    """Return the user's handlers of some messages, except those that are empty or listed in ``may_be_unused``."""
+    listed = declared_unused(system)
+    handlers = {
+        getattr(kind, one.name)
+        for message in messages
+        for kind in system.node_classes
+        for one in message_handlers(kind, message)
+        if one.name not in listed
+    }
+    return {one for one in handlers if not (_is_empty(one) or _is_of_library(one))}
+
+
 def _function_part(notice: Finding, system: TransitionSystem) -> Part | None:
     """Return what identifies the function that a notice is about; None if the system's node does not run such code."""
     if notice.code not in DEAD_FUNCTIONS or not isinstance(system, System) or notice.role not in system.start:
@@ -145,12 +178,16 @@ def _returned_functions(system: TransitionSystem, suspects: Iterable[Finding]) -
 
 
 def _is_of_library(part: Part) -> bool:
-    """Return whether a part is inherited from a model of the library, which uses all its parts."""
-    return getattr(part, "__module__", "").startswith("everyway.models.")
+    """Return whether a part is inherited from a model of the library, which uses all its parts, or is built in."""
+    return isinstance(part, type | FunctionType) and part.__module__.startswith("everyway.")
 
 
 def _messages_named(name: str, system: Any) -> list[type]:
-    return [kind for kind in message_types(system.node_classes) if hyphenated(kind.__name__) == name]
+    return [kind for kind in _handled_messages(system) if hyphenated(kind.__name__) == name]
+
+
+def _handled_messages(system: Any) -> list[type]:
+    return list(with_subclasses(*message_types(system.node_classes)))
 
 
 def _is_empty(handler: Any) -> bool:
@@ -168,7 +205,7 @@ def _defined_parts(check: Check) -> set[Part]:
         parts.update(getattr(type(system), name) for name in action_names(type(system)))
     if isinstance(system, System):
         parts.update(getattr(kind, one.name) for kind in system.node_classes for one in handlers_of(kind))
-        parts.update(message_types(system.node_classes))
+        parts.update(part for kind in _handled_messages(system) for part in (kind, _Handling(kind)))
     return parts
 
 
@@ -183,118 +220,69 @@ def _used_parts(system: TransitionSystem, statistics: Statistics) -> set[Part]:
         steps: list[Any] = [*statistics.action_counts, *statistics.started_timers]
         parts.update(getattr(type(system.start[one.node]), one.handler, None) for one in steps if one.node)
         parts.update(base for kind in statistics.sent for base in kind.__mro__)
+        parts.update(
+            _Handling(one.message)
+            for one in statistics.action_counts
+            if one.kind is Kind.DELIVERY and one.handler and one.message
+        )
     return parts
 
 
 # Searches.
 
 
-def _searches(check: Check) -> Generator[tuple[Check, float]]:
-    """Yield the checks that may use a part, each with its limit on work. The cheapest and likeliest come first."""
-    yield from _first_searches(islice(_with_faults(check), 1))
-    relatives: list[Check] = []
-    for relative in islice(_relatives(check), MAX_RELATIVES):
-        relatives += islice(_with_faults(relative), 1)
-        yield from _first_searches(relatives[-1:])
-    yield from _with_flipped_switches(check)
-    yield from ((one, LAST_WORK) for one in _with_faults(check))
-    yield from ((one, FIRST_WORK) for one in relatives)
+class _UseSearch:
+    """Searches related checks for a use of each suspected part. The cheapest and likeliest come first."""
 
+    def __init__(self, check: Check, suspects: dict[Finding, set[Part]]) -> None:
+        self._check = check
+        self.suspects = suspects
+        """The notices that no search has refuted so far, each with the parts of which one must be used."""
 
-def _with_flipped_switches(check: Check) -> Iterator[tuple[Check, float]]:
-    """Yield the first searches with each Boolean global that the model reads negated, as ``HAS_BUG = False``.
+    def run(self) -> bool:
+        """Return whether the searches have ended by themselves, rather than by the time limit or an interrupt."""
+        widest = self._search_first_states(self._check)
+        relatives = [found for one in self._relatives() for found in self._search_first_states(one)]
+        for check in (*widest, *with_each_fault(self._check)):
+            self._search(check, LAST_WORK)
+        for check in relatives:
+            self._search(check, FIRST_WORK)
+        return not self._must_stop()
 
-    The global has its other value until the next item is requested or the generator is closed.
-    """
-    model = model_of(check.system)
-    code = check.system.code if isinstance(check.system, System) else ModelCode([type(model)])
-    if code.cached_functions() or not isinstance(model, Model):
-        return  # a cache would keep results from the other value
-    switches = {
-        (function.__module__, name): function.__globals__
-        for function in code.functions
-        for name in sorted(names_in(function.__code__))
-        if isinstance(function.__globals__.get(name), bool)
-    }
-    for (_, name), namespace in islice(switches.items(), MAX_RELATIVES):
-        value = namespace[name]
+    def _must_stop(self) -> bool:
+        return is_interrupted() or time.monotonic() >= current_limits().deadline
+
+    def _relatives(self) -> Iterator[Check]:
+        model = model_of(self._check.system)
+        for build in islice(related_models(model), MAX_RELATIVES) if isinstance(model, Model) else ():
+            if not self.suspects or self._must_stop():
+                return
+            with suppress(Exception, SystemExit):  # nobody has asked for this class or value
+                if (other := build()) != model:
+                    yield evolve(Check.of(other), limits=self._check.limits)
+
+    def _search_first_states(self, check: Check) -> list[Check]:
+        """Search a few states with all faults that the model accepts. Return that check, if there is one."""
+        for widest in with_all_faults(check):
+            small = evolve(widest, limits=evolve(widest.limits, max_states=FIRST_STATES))
+            searches = [small] if small.time_mode.is_timed else [small, evolve(small, search="dfs")]
+            if all(self._search(one, FIRST_WORK) for one in searches):
+                return [widest]
+        return []
+
+    def _search(self, check: Check, max_work: float) -> bool:
+        """Drop the suspects that a search uses. Return False if the model raises an error."""
+        if not self.suspects or self._must_stop():
+            return True
+        system = check.system
         try:
-            namespace[name] = not value
-            with suppress(EverywayError):
-                yield from _first_searches(islice(_with_faults(Check.of(model)), 1))
-        finally:
-            namespace[name] = value
-
-
-def _first_searches(checks: Iterable[Check]) -> Iterator[tuple[Check, float]]:
-    for check in checks:
-        small = evolve(check, limits=evolve(check.limits, max_states=FIRST_STATES))
-        yield small, FIRST_WORK
-        if not check.time_mode.is_timed:
-            yield evolve(small, search="dfs"), FIRST_WORK
-
-
-def _with_faults(check: Check) -> Iterator[Check]:
-    """Yield the check of the premises with at least one fault of every kind, and then with each kind alone."""
-    system = check.system
-    premises = [_premise_of(prop) for prop in check.properties if prop.when is not None]
-    limits = evolve(check.limits, max_depth=None)
-    plain = Check(system, premises, check.timing, limits=limits, symmetry=False)
-    if not isinstance(system, System):
-        yield plain
-        return
-    kinds = [
-        "losses",
-        "duplicates",
-        "partitions",
-        "suspicions",
-        *(["premature"] if system.timeouts.is_late else []),
-    ]
-    singles = [*([kind] for kind in kinds), ["crashes", "restarts"]]
-    for raised in ([kind for single in singles for kind in single], *singles):
-        budgets: Any = {kind: Budget(max(1, getattr(system.faults, kind).count)) for kind in raised}
-        with suppress(EverywayError):
-            faults = evolve(system.faults if len(raised) > 2 else Faults(), **budgets)
-            yield evolve(plain, system=system.replace(faults=faults))
-
-
-def _premise_of(prop: Property) -> Property:
-    """Return a property that is always true, so that a search only counts how often its premise is."""
-    kind = prop.kind if prop.kind is PropertyKind.EVERY_STEP else PropertyKind.ALWAYS
-    return Property(prop.name, kind, lambda *_: True, when=prop.when)
-
-
-def _relatives(check: Check) -> Iterator[Check]:
-    """Yield the checks of the model's bases, of its neighbouring parameter values, and of the others in its files."""
-    model = model_of(check.system)
-    if not isinstance(model, Model):
-        return
-    bases = [kind for kind in type(model).__mro__ if issubclass(kind, Model)]
-    modules = dict.fromkeys(
-        kind.__module__ for kind in bases if not kind.__module__.startswith("everyway.language")
-    )
-    members = (
-        value for name in modules if name in sys.modules for value in list(vars(sys.modules[name]).values())
-    )
-    others = [kind for kind in members if isinstance(kind, type) and issubclass(kind, Model)]
-    kinds = [kind for kind in dict.fromkeys([*bases, *others]) if kind.__module__ in modules]
-    for change in _neighbouring_values(model):
-        with suppress(EverywayError, ValueError, AssertionError):  # from a bound or a validator
-            yield Check.of(with_parameters(model, change))
-    for kind in kinds:
-        with suppress(EverywayError, TypeError, NotImplementedError):  # it needs arguments, or is only a base
-            if (other := kind()) != model:
-                yield Check.of(other)
-
-
-def _neighbouring_values(model: Model) -> Iterator[dict[str, Any]]:
-    with suppress(EverywayError):  # the type of a parameter is unknown
-        for parameter in model.parameters():
-            value = getattr(model, parameter.name)
-            if isinstance(value, bool):
-                others: list[Any] = [not value]
-            elif isinstance(value, int) and not parameter.choices:
-                others = [value + 1, value + 2, value - 1]
-            else:
-                others = [parameter.parse(text) for text in parameter.choices]
-            yield from ({parameter.name: other} for other in others if other != value)
+            defined = _defined_parts(check)
+            defined |= {part for notice in self.suspects if (part := _function_part(notice, system))}
+            if not any(parts & defined for parts in self.suspects.values()):
+                return True
+            used = _used_parts(system, search_briefly(check, max_work).search.statistics)
+            used |= _returned_functions(system, self.suspects)
+        except EverywayError:  # the model need not be written for these faults
+            return False
+        self.suspects = {notice: parts for notice, parts in self.suspects.items() if not parts & used}
+        return True

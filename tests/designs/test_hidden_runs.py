@@ -241,26 +241,6 @@ def test_a_handler_is_not_dead_if_it_is_listed_or_another_model_uses_it(assertio
     assert check(model, crashes=0).outcome is Outcome.HOLDS
 
 
-SWITCHED = """
-    REGRANTS = False
-
-    class Switched(Server):
-        @choice
-        def grant_again(self):
-            if REGRANTS and self.grants == {grants}:
-                return self.become(grants=2).send("client", Grant())
-
-    Lock.nodes = lambda self: {{"server": Switched(9), "client": Client()}}
-"""
-
-
-@pytest.mark.parametrize(("grants", "outcome"), [(1, Outcome.HOLDS), (8, Outcome.UNKNOWN)])
-def test_a_handler_is_not_dead_if_it_runs_with_the_other_value_of_a_global_switch(grants, outcome, tmp_path):
-    model = lock_with(tmp_path, SWITCHED.format(grants=grants))
-    assert check(model, crashes=0).outcome is outcome
-    assert load_module(tmp_path / "lock.py").REGRANTS is False
-
-
 def test_the_terminal_reports_a_dead_handler_once_and_adds_its_guard(tmp_path):
     lock_with(tmp_path)
     for options in (["--crashes=0"], ["--quick", "--on=1", "--max-work=1"]):
