@@ -1,10 +1,10 @@
 """Finds the retries that a bound excludes, as a limit of 2 on ballots does if two proposers begin with 1 and 2.
 
 A *retry* is a message that a node sends on its own initiative, after it has sent another one of that type to the same
-receiver. The result comes from random runs. It is a guess, and only ever narrows the scope that a report states.
+receiver. The result comes from random runs. It is a guess, so it may raise a bound or withhold a pass, but grants none.
 """
 
-import time
+import math
 from collections.abc import Callable, Hashable, Iterable, Iterator
 
 from everyway.explorer.control.deadline import try_until
@@ -14,7 +14,6 @@ from everyway.language.system import System
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
 
-from .jumps import MAX_SECONDS
 from .weighted_runs import WeightedRuns
 
 MAX_WORK, MAX_RUN_STEPS = 0.1, 100
@@ -30,7 +29,7 @@ def excluded_retries(system: System) -> list[str]:
             seen.update(_follow_retries(runs, next(iter(system.initial())), is_within))
 
     try:
-        try_until(time.monotonic() + MAX_SECONDS, sample)
+        try_until(math.inf, sample)
     except EverywayError:  # the model need not work under these faults
         return []
     return sorted(name for name, _ in seen if (name, True) not in seen)

@@ -5,7 +5,7 @@ from functools import cache
 from typing import Any
 
 from everyway.inspection.places import definition_place
-from everyway.language.finding import Finding, assumption
+from everyway.language.finding import Basis, Finding
 from everyway.language.node import Node
 from everyway.language.step import Step
 
@@ -21,11 +21,12 @@ def is_split_step(result: object, state: Node) -> bool:
 
 @cache
 def comma_means_either(method: Callable[..., Any], name: str) -> Finding:
-    """Return the assumption that a handler's tuple of steps is meant as alternatives."""
+    """Return the notice that a handler's tuple of steps means alternatives."""
     place = definition_place(method)
     prefix = f"{place.file}:{place.line}: " if place else ""
-    return assumption(
+    return Finding(
         "tuple-of-steps",
         f"{prefix}{name} returns a tuple, and its comma means either step, never both. For both, "
         f"write self.become(...).send(...); for alternatives, return a list",
+        rests_on=Basis.SAMPLE,
     )

@@ -89,6 +89,11 @@ def as_written(run):
     return Row(run, AS_WRITTEN, partial(check, DoubleCharge()))
 
 
+def slip(run):
+    """Return the row of a slip without which the design is ``DoubleCharge``."""
+    return Row(run, exposed_by=partial(check, DoubleCharge()))
+
+
 def with_option(run, scope, **options):
     """Return the row of a bug that further options expose."""
     return Row(run, scope, partial(run, **options))
@@ -265,6 +270,7 @@ ROWS = {
     # Something that was asked for was not searched.
     "start-outside-boundary": Row(partial(check, withheld.StartOutsideBoundary())),
     "faults-beyond-bound": Row(partial(check, withheld.LateLockout(), losses=5, bound="client.attempt=3")),
+    "retries-excluded": Row(search_with_one_attempt),
     "unlimited-losses-outlasted": with_option(
         partial(check, withheld.UnfencedFailover(), losses="any"), "", premature=1
     ),
@@ -296,12 +302,12 @@ ROWS = {
     "fault-never-spent": Row(
         partial(check, hidden_runs.EmptyLog(1), IS_QUIET, losses=1), "the model has no such fault"
     ),
-    "handler-without-decorator": as_written(with_shop(bugs.ShopWithoutDecorator())),
-    "ineffective-code": as_written(with_bank(bugs.BankWithUnusedSum())),
-    "method-not-called": as_written(with_shop(bugs.ShopWithUncalledMethod())),
-    "misspelt-name": as_written(partial(check, bugs.MisspeltStart(bugs.Shop()))),
-    "unread-setting": with_option(partial(check, bugs.UnreadSetting(bugs.Shop())), AS_WRITTEN, duplicates=1),
-    "tuple-of-steps": Row(partial(check, bugs.ChargedAndRecorded(bugs.ShopWithTuple())), AS_WRITTEN),
+    "handler-without-decorator": slip(with_shop(bugs.ShopWithoutDecorator())),
+    "ineffective-code": slip(with_bank(bugs.BankWithUnusedSum())),
+    "method-not-called": slip(with_shop(bugs.ShopWithUncalledMethod())),
+    "misspelt-name": slip(partial(check, bugs.MisspeltStart(bugs.Shop()))),
+    "unread-setting": with_option(partial(check, bugs.UnreadSetting(bugs.Shop())), "", duplicates=1),
+    "tuple-of-steps": Row(partial(check, bugs.ChargedAndRecorded(bugs.ShopWithTuple()))),
     # The model or the command has limited the scope.
     "no-fault-tried": Row(
         partial(check, DoubleCharge(bugs.Shop(), bugs.SimpleBank())),
@@ -347,7 +353,6 @@ ROWS = {
         partial(check, bugs.Repairs(), crashes=1, restarts=1, bound="voter.term=3", stop_when_decided=True),
     ),
     "further-search-bounded": Row(partial(automatic, hidden_runs.Reminders(), max_work=5), STATED_SIZE),
-    "retries-excluded": Row(search_with_one_attempt, STATED_SIZE),
     "early-heal": Row(
         partial(
             check,
@@ -500,11 +505,11 @@ UNLESS_DEAD = {
     "premise-never-true",
     "message-never-sent",
     "message-never-received",
+    "message-always-ignored",
     "exception-never-retrieved",
     "handler-never-ran",
     "action-never-happened",
     "timeouts-never-fired",
-    "method-not-called",
     "function-never-ran",
     "function-never-ended",
     "function-always-raises",

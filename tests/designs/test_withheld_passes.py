@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 import pytest
 from testkit import hidden_bugs as bugs
+from testkit import slipped_payments as slips
 from testkit import withheld_passes as designs
 from typer.testing import CliRunner
 
@@ -30,6 +31,14 @@ CONDITIONS = {
     "no promise": Condition(designs.NothingPromised, designs.OneCandidate, "nothing was promised"),
     "enum as string": Condition(designs.EnumAsString, designs.OneCandidate, "compares a Role with a string"),
     "loop in promise": Condition(bugs.FirstNodeOnly, designs.OneCandidate, "returns at its first item"),
+    "missing decorator": Condition(slips.MissingDecorator, slips.Payment, "retry builds a step"),
+    "handler defined twice": Condition(slips.DefinedTwice, slips.Payment, "retry is defined again"),
+    "method not called": Condition(slips.NotCalled, slips.Payment, "is a method, so it is always true"),
+    "misspelt setting": Condition(slips.Misspelt, slips.Payment, "Rename it to 'network'"),
+    "unread setting": Condition(slips.Unread, slips.Payment, "delivery has no effect"),
+    "comma between steps": Condition(slips.Comma, slips.Payment, "returns a tuple"),
+    "message ignored": Condition(slips.Ignored, slips.Payment, "add 'Retry' to may_be_unused"),
+    "message put off": Condition(slips.PutOff, slips.Payment, "was sent, but never received"),
     "saw nothing": Condition(designs.LockNeverHeld, designs.PassedLock, "holds_lock"),
     "start outside boundary": Condition(
         designs.StartOutsideBoundary, designs.OneCandidate, "excludes every initial state"
@@ -149,7 +158,9 @@ def test_ineffective_code_withholds_only_the_pass_of_its_own_promise():
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.UNKNOWN, Outcome.HOLDS]
 
 
-def test_ineffective_code_in_a_node_withholds_no_pass_of_a_promise_that_names_its_class():
+def test_ineffective_code_in_a_node_is_no_slip_of_a_promise_that_names_its_class():
     report = check(bugs.PromiseOnClass(bank=bugs.BankWithUnusedSum()))
-    assert report.outcome is Outcome.HOLDS
-    assert "ineffective-code" in [notice.code for notice in report.notices]
+    assert (report.outcome, [notice.code for notice in report.notices]) == (
+        Outcome.UNKNOWN,
+        ["ineffective-code"],
+    )

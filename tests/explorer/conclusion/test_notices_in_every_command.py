@@ -118,6 +118,8 @@ TESTED_ELSEWHERE = {
     "workers-unknown": "it needs calls: designs/test_withheld_passes.py",
     "skew-not-checked": "it needs deadlines: engines/timed/test_deadline_values.py",
     "crashes-not-tried": "only the automatic search adds crashes by itself",
+    "tuple-of-steps": "it needs a step that sends without a change: designs/test_withheld_passes.py",
+    "retries-excluded": "only the automatic search chooses a bound",
     "bound-lowered": "only the automatic search chooses a bound",
     "check-failed": "only the automatic search goes on after an error",
 }

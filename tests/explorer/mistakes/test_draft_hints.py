@@ -205,7 +205,7 @@ def test_a_tuple_is_named_if_one_step_only_changes_the_node_and_the_other_only_s
             return steps(self)
 
     report = check(pair(Replier(), messages=[Envelope("B", "A", Order())]), ANYTHING)
-    assert [finding.code for finding in assumptions(report.findings)] == codes
+    assert [notice.code for notice in report.notices if notice.code == "tuple-of-steps"] == codes
 
 
 def test_the_handler_with_the_comma_is_named():
@@ -216,7 +216,7 @@ def test_the_handler_with_the_comma_is_named():
                 return self.become(is_done=True), self.send("B", Order())
 
     line = Split.order.__code__.co_firstlineno
-    texts = {finding.code: finding.text for finding in assumptions(check(pair(Split()), ANYTHING).findings)}
+    texts = {finding.code: finding.text for finding in check(pair(Split()), ANYTHING).notices}
     assert texts["tuple-of-steps"].startswith(f"test_draft_hints.py:{line}: Split.order returns a tuple")
 
 

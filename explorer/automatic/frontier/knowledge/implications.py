@@ -14,6 +14,7 @@ from everyway.explorer.automatic.frontier.space.configurations import (
 from everyway.explorer.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.engines.timed.zone_search import DECIDED as DECIDED_BY_ZONES
 from everyway.explorer.engines.timed.zone_search import obstacle_to_progress
+from everyway.explorer.growth.retries import excluded_retries
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -21,6 +22,7 @@ from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.semantics.time_mode import TimeMode
+from everyway.language.system import System
 
 from .bounding import UNBOUNDED
 from .doubted import open_doubts, undoubted_passes, unfollowed_promises
@@ -143,6 +145,17 @@ def bounded_passes(evidence: Evidence) -> dict[Configuration, float]:
             if rises < UNBOUNDED and not is_held(evidence, name, config, rises + 1):
                 levels[config] = min(rises, levels.get(config, rises))
     return levels
+
+
+def has_bounded_pass(evidence: Evidence, name: str) -> bool:
+    """Return whether some pass of a promise rests on the chosen bound."""
+    return not all(is_held(evidence, name, config, UNBOUNDED) for config in undoubted_passes(evidence, name))
+
+
+def retries_beyond(evidence: Evidence, bound: Bound) -> list[str]:
+    """Return the types of messages of which no retry seems to fit into a bound, however early its timer fires."""
+    system = evidence.check_at(evidence.space.with_any(["premature"])).with_added_bound(bound).system
+    return excluded_retries(system) if isinstance(system, System) else []
 
 
 def stated_level(evidence: Evidence) -> float:

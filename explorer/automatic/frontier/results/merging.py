@@ -1,5 +1,6 @@
 """Merges the evidence of a search into its ``Frontier``."""
 
+import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
@@ -20,8 +21,10 @@ from everyway.explorer.automatic.frontier.knowledge.bugs import has_found_bug, i
 from everyway.explorer.automatic.frontier.knowledge.evidence import Evidence
 from everyway.explorer.automatic.frontier.knowledge.extent import Extent
 from everyway.explorer.automatic.frontier.knowledge.implications import (
+    has_bounded_pass,
     is_held,
     needs_duplicate,
+    retries_beyond,
     stated_bound,
     stated_level,
 )
@@ -30,11 +33,12 @@ from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import GOAL_NEEDS_DUPLICATE
 from everyway.explorer.conclusion.saw_nothing import MAX_PROBE_STATES
 from everyway.explorer.conclusion.timed_rules import timed_rules
+from everyway.explorer.control.check_limits import CheckLimits
+from everyway.explorer.control.interrupts import interruptible, is_interrupted
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engines.dead_messages.applicability import reducible_networks
 from everyway.explorer.engines.reference.sample import Sample
-from everyway.explorer.growth.retries import excluded_retries
 from everyway.explorer.mistakes.excuses import excuse_assumptions
 from everyway.explorer.mistakes.purity import Purity
 from everyway.explorer.mistakes.satisfied_by_fault import SATISFIED_BY_FAULT, find_satisfied_by_fault
@@ -78,7 +82,8 @@ from .undecided import find_growth, skipped_faults, why_undecided
 from .withheld_passes import withheld_passes
 
 MAX_PROBE_SECONDS = 3.0
-"""The time limit of the search for promises that saw nothing."""
+"""The time limit of the search for promises that saw nothing. The searches for dead parts have this long together if
+the time limit of the automatic search leaves less."""
 VACUITY_SAMPLE_WORK = 3_000
 """The size of each sample that looks for promises which a fault satisfies, in steps of the reference semantics."""
 _RESTATED = (SATISFIED_BY_FAULT, SEARCH_BOUNDED)
@@ -86,13 +91,21 @@ _RESTATED = (SATISFIED_BY_FAULT, SEARCH_BOUNDED)
 
 
 def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
-    """Return the result of a search.
+    """Return the result of a search. An interrupt ends the searches that are still needed, and keeps the rest.
 
     Args:
         climb: the search, after it has ended or between two checks.
         max_faults: the faults that the user asked for, besides those of the first check. Each kind that cannot
             occur produces a notice.
     """
+    with interruptible():
+        found = _merged(climb, max_faults)
+        if is_interrupted():
+            return evolve(found, is_done=False, is_interrupted=True, ended_by=Ending.INTERRUPT)
+    return found
+
+
+def _merged(climb: Climb, max_faults: Faults | None) -> Frontier:
     evidence, check = climb.evidence, _bounded(climb)
     required = [kind for kind, budget in max_faults or () if budget]
     named = max_faults or evidence.space.faults or Faults()
@@ -136,7 +149,8 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
     has_bug = has_found_bug(evidence) or any(one.is_mistake for some in breaks.values() for one in some)
     if not has_bug:
         withheld = [*unfinished_further(climb), *withheld_passes(climb, may_search=probe is not None)]
-    standings, findings = conclude_standings(evidence, standings, findings, probe, withheld)
+    with CheckLimits(deadline=max(climb.limits.deadline, time.monotonic() + MAX_PROBE_SECONDS)).applied():
+        standings, findings = conclude_standings(evidence, standings, findings, probe, withheld)
     standings = tuple(with_repairs(climb, within_assumptions(climb, standing)) for standing in standings)
     holding = [standing.property for standing in standings if standing.outcome is Outcome.HOLDS]
     findings = (*findings, *excuse_assumptions(holding, evidence.coverage.struck))
@@ -183,10 +197,14 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
     ).with_open_promises()
 
 
+def _searches_of(climb: Climb) -> tuple[Climb, ...]:
+    return climb, *climb.with_repairs.values(), *climb.within_assumptions.values()
+
+
 def _stated_bound(climb: Climb) -> Bound:
     """Return the bound on which the passes rest, including those with fair repairs."""
     limits: dict[str, float] = {}
-    for search in (climb, *climb.with_repairs.values(), *climb.within_assumptions.values()):
+    for search in _searches_of(climb):
         for name, limit in stated_bound(search.evidence).limits:
             limits[name] = min(limit, limits.get(name, limit))
     return Bound(tuple(limits.items()))
@@ -225,14 +243,22 @@ def _smaller_bound(evidence: Evidence, impossible: Collection[str]) -> Iterator[
 
 
 def _excluded_retries(climb: Climb) -> Iterator[Finding]:
-    """Yield an assumption if the chosen bound leaves no room for a retry, although its limits may suggest that."""
-    evidence, bound = climb.evidence, _stated_bound(climb)
+    """Yield a notice against the passes that rest on the chosen bound, if that leaves no room for a retry."""
+    bound = _stated_bound(climb)
     if not bound or climb.ended_by in (None, Ending.INTERRUPT) or climb.limits.stuck_call:
         return
-    system = evidence.check_at(evidence.space.with_any(["premature"])).with_added_bound(bound).system
-    if isinstance(system, System) and (names := excluded_retries(system)):
-        text = f"no retry of {enumerated(names, 'or')} is received: the bound excludes them all"
-        yield Finding("retries-excluded", text, is_assumption=True)
+    if messages := retries_beyond(climb.evidence, bound):
+        text = (
+            f"no retry of {enumerated(messages, 'or')} fits into {bound}; allow more work with --max-work, "
+            "or choose a --bound"
+        )
+        bounded = [
+            name
+            for search in _searches_of(climb)
+            for name in search.evidence.properties
+            if has_bounded_pass(search.evidence, name)
+        ]
+        yield Finding("retries-excluded", text, rests_on=Basis.SAMPLE, promises=bounded)
 
 
 def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | None) -> Check | None:

@@ -7,10 +7,12 @@ from everyway.explorer.automatic.frontier.knowledge.implications import (
     bounded_passes,
     is_held,
     open_promises,
+    retries_beyond,
+    stated_bound,
     stated_level,
 )
 from everyway.explorer.automatic.frontier.planning.requests import Batches, Request
-from everyway.explorer.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState
+from everyway.explorer.automatic.frontier.planning.state import EXPECTED_GROWTH, VERDICT_WORK, PlanState
 from everyway.explorer.automatic.frontier.space.axes import ANY
 from everyway.explorer.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.portfolio.methods import Method
@@ -35,6 +37,16 @@ def cover_samples(state: PlanState) -> Batches:
         yield from _raise_to(state, rises, CHEAP_WORK)
         if state.evidence.bounding.rises < rises:
             return
+
+
+def cover_retries(state: PlanState) -> Batches:
+    """Raise the level until a retry fits into the bound. A pass within a lower one is withheld."""
+    evidence = state.evidence
+    for rises in EARLY_RISES:
+        if stated_level(evidence) < rises and retries_beyond(evidence, stated_bound(evidence)):
+            yield from _raise_to(state, rises, state.scale * VERDICT_WORK)
+            if stated_level(evidence) < rises:
+                return
 
 
 def raise_early(state: PlanState) -> Batches:

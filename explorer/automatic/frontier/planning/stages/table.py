@@ -24,6 +24,7 @@ from everyway.explorer.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.portfolio.methods import Method
 
 from . import rounds
+from .bounds import cover_retries
 from .progress import confirm_after_faults
 from .safety import decide_with_two_copies, lacks_safety, reduce_open_cells
 from .samples import deep_samples
@@ -168,8 +169,9 @@ def retry(state: PlanState) -> Batches:
 
 
 def complete(state: PlanState) -> Batches:
-    """Try the open cells within smaller bounds. Then decide safety with two copies in the cells that hold."""
+    """Try the open cells within smaller bounds. Then decide the cells that hold with retries, and with two copies."""
     yield from try_smaller_bounds(state)
+    yield from cover_retries(state)
     if not state.evidence.time_mode.is_timed:
         yield from decide_with_two_copies(state)
 
@@ -178,6 +180,7 @@ def finish(state: PlanState) -> Batches:
     """Retry the open cells. Then give the work that is left to the needed ones, until one is too large for it."""
     yield from retry(state)
     yield from _try_needed_cells(state, state.scale * (VERDICT_WORK if state.is_quick else DEFAULT_WORK))
+    yield from cover_retries(state)
     if not state.evidence.time_mode.is_timed:
         yield from decide_with_two_copies(state)
 
