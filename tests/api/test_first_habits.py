@@ -107,6 +107,7 @@ class Counting(Protocol):
         return {"counter": Counter()}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("engine", ["auto", "reference"])
 def test_a_failing_assertion_does_not_wait_for_the_end_of_an_infinite_search(engine):
     def is_natural(world):

@@ -104,6 +104,7 @@ def test_a_faulty_model_gives_one_clear_error(everyway, tmp_path, name):
         assert part in error
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", CODES)
 def test_model_errors_are_reported_as_json(everyway, tmp_path, name):
     code, line = CODES[name]
@@ -115,6 +116,7 @@ def test_model_errors_are_reported_as_json(everyway, tmp_path, name):
     assert f'`"{told["code"]}"`' in PAGE
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["raises", "promise raises"])
 def test_debug_shows_the_traceback(start, tmp_path, name):

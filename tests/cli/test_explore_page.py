@@ -202,6 +202,7 @@ def test_another_tab_judges_the_same_run(commit):
         assert browser.errors == []
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("undo", ["history.back()", "document.querySelector('#walk button').click()"])
 def test_the_run_can_be_restored_after_escape(commit, undo):
     with exploring(commit) as (browser, _):

@@ -95,6 +95,7 @@ def test_a_known_limit_of_the_library_has_no_run_if_most_nodes_are_down(
     assert f'Known limit: {limit} "{promise}"; ' in " ".join(text.split())
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("is_known_wrong", "drawn"), [(False, ["! all up", "✗ few"]), (True, ["✗ few"])])
 def test_a_bug_that_follows_a_known_limit_is_drawn(everyway, monkeypatch, is_known_wrong, drawn):

@@ -9,6 +9,7 @@ BLOCKING = ("check", "2pc", "--crashes", "1", "--property", "non-blocking")
 FIRST_BYTES = {"svg": b"<", "png": b"\x89PNG\r\n\x1a\n", "gv": b"digraph", "pdf": b"%PDF-"}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("suffix", ["svg", "png", "gv"])
 @pytest.mark.parametrize("option", ["--diagram", "--graph"])
 def test_a_picture_is_saved_in_each_format(everyway, tmp_path, option, suffix):

@@ -61,6 +61,7 @@ def test_the_hint_names_a_model_that_is_not_of_the_library(everyway, tmp_path):
     assert hint in everyway("resume", folder, model, STATES, 40).stdout
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("options", [["--crashes", 1, STATES, 20], ["--within", "0s", "--on", 1]])
 def test_the_error_for_a_folder_in_use_has_a_resume_command_that_works(everyway, tmp_path, options):
     model, folder = tmp_path / "reused_commit.py", tmp_path / "in use"

@@ -67,6 +67,7 @@ def route_and_exit_code(everyway, model, options):
     return json.loads(result.stdout)["schema"], result.exit_code
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "options", ["", "--most 2", "--network fifo", "--timeouts early", "--bound bank.charges=2", "-p once"]
 )

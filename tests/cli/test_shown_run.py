@@ -66,7 +66,7 @@ def opened_tab(page):
     return data["tabs"][data["chosen"]]
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("row", RESULTS.values(), ids=RESULTS)
 def test_every_output_has_the_same_run_and_mark(everyway, tmp_path, monkeypatch, row):

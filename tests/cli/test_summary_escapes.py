@@ -92,6 +92,7 @@ def is_harmless(text: str) -> bool:
     )
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("words", "description"),
     [

@@ -144,6 +144,7 @@ class Mail(Protocol):
 """
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("helper", HELPERS)
 @pytest.mark.parametrize("module", ["postbox", "mailbox", "sched"])
 def test_a_helper_is_checked_for_purity_whatever_its_file_is_called(

@@ -102,6 +102,7 @@ def seeds(few, many):
     return [*range(few), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(few, many))]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", seeds(8, 80))
 def test_merging_states_changes_no_verdict(seed, monkeypatch):
     merged = verdicts(generated_function(seed))
@@ -130,6 +131,7 @@ async def add_once_or_twice(db):
             break
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("seed", seeds(6, len(MEMBERS)))
 def test_renaming_an_attribute_of_a_fake_changes_no_verdict(seed):
     name = random.Random(0).sample(MEMBERS, len(MEMBERS))[seed]

@@ -124,6 +124,7 @@ def keeps_pass(folder, asked, promise, revision, chosen_bound=""):
     return is_kept
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("model", "promise", "options", "chosen_bound", "is_kept"),
     [

@@ -83,6 +83,7 @@ def run_as_released(everyway, words):
     return run_fresh(everyway, *words.split(), *timeouts)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("name", "model", "words", "states"),
     [
@@ -153,6 +154,7 @@ def test_a_checkpoint_with_a_partition_begins_again_because_it_lacks_the_drops(e
     assert result(report) == result(run_fresh(everyway, *words.split()))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("release", since("0.18"))
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_with_the_drops_of_a_partition_continues(everyway, stored, release):
@@ -177,6 +179,7 @@ def test_a_checkpoint_of_3pc_with_restarts_begins_again_because_nodes_now_ask_ag
     assert result(report) == result(fresh)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("release", since("0.8"))
 @pytest.mark.usefixtures("without_explanations")
 def test_a_checkpoint_with_copies_and_simultaneous_timeouts_continues(everyway, stored, release, request):

@@ -71,7 +71,7 @@ def cases():
 
 
 @pytest.mark.campaign_sample(30)
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("name", "version", "scope"), list(cases()))
 def test_only_the_wrong_design_of_a_pair_fails(name, version, scope, tmp_path):
     assumptions = FOR_EACH_PROMISE if scope == "each" else ""

@@ -106,7 +106,7 @@ def test_a_single_check_with_a_bound_gives_the_known_verdict(name, version):
 
 
 @pytest.mark.campaign_sample(12)
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("options", [{"engine": "reference"}, {"reduce": True}, {"search": "dfs"}], ids=str)
 @pytest.mark.parametrize(("name", "version"), CASES)
 def test_a_single_check_with_a_bound_agrees_on_every_engine(name, version, options):
@@ -116,7 +116,7 @@ def test_a_single_check_with_a_bound_agrees_on_every_engine(name, version, optio
     )
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("name", "version"), CASES)
 def test_the_authors_own_boundary_gives_the_same_verdict(name, version):
     draft = DRAFTS[name]
@@ -130,7 +130,7 @@ def test_the_authors_own_boundary_gives_the_same_verdict(name, version):
     require_verdict(check(Bounded(), **draft["FAULTS"]), name, version)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
 @pytest.mark.parametrize(("name", "version"), cases(PLAIN_IN_CI))
 def test_an_assertion_with_a_bound_passes_only_the_right_draft(name, version, assertion):

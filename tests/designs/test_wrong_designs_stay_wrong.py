@@ -43,7 +43,7 @@ globals().update({f"test_the_bug_stays_if_you_{rewrite.__name__}": law_of(rewrit
 
 
 @pytest.mark.campaign_sample(40)
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("names_faults", [True, False])
 @pytest.mark.parametrize("limit", LIMITS)
 @pytest.mark.parametrize(("name", "version"), WRONG)

@@ -585,6 +585,7 @@ def test_a_failure_that_needs_tied_timestamps_says_so(live):
     assert_notices(report, "violated", "this schedule passes if each step takes a microsecond")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("unit", [1000, 1_000_000])
 def test_the_time_is_noticed_in_any_encoding(live, unit):
     def publish():

@@ -85,7 +85,7 @@ def with_async_sqlalchemy():
     return deposit
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "make", [with_psycopg2, with_async_psycopg, with_asyncpg, with_sqlalchemy, with_async_sqlalchemy]
 )

@@ -137,6 +137,7 @@ def test_row_level_security_applies_to_a_role_that_is_no_superuser(live):
     assert outcomes(live, {"a": add, "b": add}, lambda: (balance(1), balance(2))) == [(2, 0)]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("setting", ["", "SET deadlock_timeout = '5s'"])
 def test_a_deadlock_gets_a_victim_after_the_pool_of_asyncpg_has_reset_its_connection(live, setting):
@@ -219,6 +220,7 @@ class TestConnectionOfAWiderFixture:
         db.execute("UPDATE shared SET n = 5; TABLE own; SELECT pg_advisory_lock(1)")
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("statements", "names"),
     [

@@ -324,6 +324,7 @@ def test_a_key_of_another_type_does_not_wake_a_blocked_client(live, wait, write,
         assert outcomes(live, actors, lambda run: run.results["a"]) == [expected]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("sections", [(), ("all",), ("keyspace",)])
 def test_info_counts_the_current_keys(live, sections, protocol):

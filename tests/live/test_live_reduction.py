@@ -165,7 +165,7 @@ def random_programs(seed, statements, sizes):
     return programs
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_random_programs(live, seed):

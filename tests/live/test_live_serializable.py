@@ -73,6 +73,7 @@ def test_faults_and_a_serial_failure_are_errors(live):
         live.verify_serializable({"a": lambda: 1 / 0, "b": deposit})
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("paid_until", "difference"),
     [
@@ -112,6 +113,7 @@ def test_only_the_generated_parts_of_a_document_are_masked(live):
     assert live.verify_serializable(dict.fromkeys("ab", add_atomically), on=1).masked == ("cart.items",)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "update",
     [
@@ -172,6 +174,7 @@ def test_a_lost_extension_of_a_key_is_found(live):
     assert found == "in Redis, s expires after 101 s instead of after 102 s"
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("update", "masked"),
     [

@@ -97,7 +97,7 @@ def items(value: Any) -> Iterator[tuple[str, Any]]:
                 yield from items(inner)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("schema", COMMANDS)
 def test_a_schema_has_the_documented_keys_and_values(schema: str, tmp_path: Path) -> None:

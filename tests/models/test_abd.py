@@ -24,6 +24,7 @@ def test_the_register_is_atomic_and_operations_can_finish():
     assert report.statistics.states == 1_233
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "faults",

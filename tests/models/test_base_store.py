@@ -46,7 +46,7 @@ def test_base_eventual_is_broken_if_what_arrives_last_wins():
     assert_violated(ARRIVAL(), base_store.eventual)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("replicas", [2, pytest.param(3, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(

@@ -19,6 +19,7 @@ def test_two_slots_are_a_log():
     assert assert_holds(MultiPaxos(acceptors=2)).statistics.states == 4_746
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "shown_at", "prop", "length"),

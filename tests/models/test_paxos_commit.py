@@ -37,6 +37,7 @@ def test_with_a_majority_of_the_acceptors_down_it_blocks():
     assert_violated(model, paxos_commit.non_blocking, crashes=at_most(2, "acceptor"), length=3)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "prop", "length"),

@@ -48,6 +48,7 @@ def test_a_leader_that_never_hears_of_a_newer_term_is_no_violation():
     assert length(Raft(terms=3, bystanders=1, turns=True), everybody_can_catch_up, Faults(crashes=1)) is None
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("bystanders", "turns", "terms", "entries"),

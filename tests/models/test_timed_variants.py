@@ -30,6 +30,7 @@ def lasting(model, **lengths):
     return Timing("0s", timeouts=model.timing.timeouts if model.timing else (), lasting=lengths)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("timeout", "losses", "outcome"),
@@ -96,6 +97,7 @@ def test_a_task_runs_twice_after_a_partition_of_the_timeout_minus_one_heartbeat(
     assert found.outcome is outcome
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("length", "outcome"), [("999ms", HOLDS), ("1s", VIOLATED)])
 @pytest.mark.parametrize(

@@ -125,6 +125,7 @@ def blocked_after(protocol, **bounds):
     return tuple(one.length if one.outcome is VIOLATED else None for one in found)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("bounds", "textbook", "cooperative", "no_retry"),

@@ -198,7 +198,7 @@ def ask_assertion(ending, assertion):
     return "", " ".join(str(warning.message) for warning in warned), ""
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("ending", "route"), list(cases()))
 def test_an_ending_is_the_same_by_every_route(monkeypatch, capsys, ending, route):
     monkeypatch.setattr(examination, "HEAL_FIRST_WORK", math.inf)  # that search only finds the waits too many

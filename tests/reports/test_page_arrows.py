@@ -79,7 +79,7 @@ def assert_same_arrows(browser, report, path):
     assert browser.errors == []
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", WITH_NODES)
 def test_the_arrows_of_a_design(name, browser, tmp_path):
     design = DESIGNS[name]

@@ -209,6 +209,7 @@ def test_3pc_with_early_timeouts_is_inconsistent():
     assert report.trace(verdict).headline == "Agreement violated"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "broken"),

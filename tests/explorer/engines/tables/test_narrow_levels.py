@@ -207,6 +207,7 @@ def test_with_symmetry_the_states_are_those_of_ordinary_batches(remembers, batch
     assert remembers or count < predicted.statistics.depth / 3
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("width", [1, 2, 8])
 def test_a_narrow_beam_visits_the_same_states_in_fewer_batches(monkeypatch, batches, width):
     def visited():

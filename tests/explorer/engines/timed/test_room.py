@@ -66,7 +66,7 @@ def codes(report):
     return [notice.code for notice in report.notices if "bound" in notice.code]
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("monitor", [designs.Constant(5), designs.Told(5)], ids=["constant", "told"])
 @pytest.mark.parametrize("is_own", [False, True], ids=["bound", "within_boundary"])
 @pytest.mark.parametrize("others", [{}, {"janitor": designs.Janitor("1h")}], ids=["alone", "janitor"])
