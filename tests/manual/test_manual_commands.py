@@ -12,13 +12,14 @@ import re
 import shlex
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import chdir, contextmanager
 from pathlib import Path
 from unittest import mock
 
 import pytest
 from attrs import frozen
+from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
@@ -36,6 +37,7 @@ PAGES = [
     *sorted(page for page in ROOT.glob("docs/**/*.md") if page.name not in GENERATED | TRANSLATED),
 ]
 WITHOUT_NOTICES = {README, LESSONS, ROOT / "docs/learn/tutorial.md", ROOT / "docs/learn/results.md"}
+PAGES_WITH_LONG_SEARCHES = {"classics.md", "counters.md", "proofs.md", "theories.md", "time.md"}
 COPIED_FILES = {"change-a-rule.md": ROOT / "models/two_phase_commit.py"}
 """The file that a page tells its reader to copy, and then edits."""
 NOTICE = re.compile(r"^notice", re.M)
@@ -209,12 +211,19 @@ def exit_codes_that_fit_the_text(command: Command) -> set[int]:
     return {0, 1, 3}
 
 
-each_page = pytest.mark.parametrize(
-    "page", [page for page in PAGES if commands(page)], ids=lambda page: page.relative_to(ROOT).as_posix()
-)
+def each_page(*, in_campaign: Collection[str] = ()) -> pytest.MarkDecorator:
+    """Return the mark that runs a test on each page with commands, and leaves the named pages to the campaign."""
+    cases = [
+        pytest.param(
+            page, id=page.relative_to(ROOT).as_posix(), marks=CAMPAIGN if page.name in in_campaign else ()
+        )
+        for page in PAGES
+        if commands(page)
+    ]
+    return pytest.mark.parametrize("page", cases)
 
 
-@each_page
+@each_page()
 def test_every_command_has_an_exit_code_that_fits_the_text(page: Path) -> None:
     on_the_page = [" ".join(command.words.split()) for command in commands(page)]
     listed = [expected.words for expected in expectations(page)]
@@ -224,7 +233,7 @@ def test_every_command_has_an_exit_code_that_fits_the_text(page: Path) -> None:
 
 
 @pytest.mark.slow
-@each_page
+@each_page(in_campaign=PAGES_WITH_LONG_SEARCHES)
 def test_the_commands_of_a_page_do_what_it_says(page: Path, tmp_path: Path) -> None:
     for command, expected in zip(commands(page), expectations(page), strict=True):
         if "--on mpi" in command.words:
