@@ -7,9 +7,8 @@ write. A deadline in the kept arguments that passes meanwhile becomes ``TESTED``
 pause. A deadline in a variable is tested within the transaction, and gives the present answer.
 """
 
-from collections.abc import Callable
-from enum import Enum
-from typing import Any
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
 
 from attrs import evolve
 
@@ -22,35 +21,40 @@ from .deadline_slots import after_expiry
 from .handler_outcome import HandlerOutcome
 
 
-class Access(Enum):
-    """The first access of the variables that follows a pause. Any later test of a deadline reads the clock again."""
+class Access(NamedTuple):
+    """The access of the variables that follows a pause. Any later test of a deadline reads the clock again."""
 
-    READ = "read"
-    WRITE = "write"
+    is_write: bool = False
+    cells_written: int = 0
+    """How many cells the transaction has written before. These writes take effect after the pause too."""
 
     def has_happened(self, now: Now | None) -> bool:
         """Return whether a handler has come this far. One that takes no ``now`` was not interrupted."""
-        return now is None or bool(now._writes) or (self is Access.READ and bool(now._reads))
+        return (
+            now is None or len(now._writes) > self.cells_written or (not self.is_write and bool(now._reads))
+        )
 
 
 def access_after_test(layout: VariableLayout, read: Read, run: Callable[[Now], Any]) -> Access | None:
-    """Return the latest access before which a handler tests ``TESTED``; None if it tests it before none."""
+    """Return the last write that follows a test of ``TESTED``, or else the first read if it does; otherwise None."""
 
-    def accesses_after_test(now: Now) -> list[Access]:
-        still_to_come: set[Access] = set()
+    def accesses(now: Now) -> Iterator[Access]:
+        tests: list[tuple[dict[int, Any], bool]] = []
 
         def note_test() -> bool:
-            still_to_come.update(access for access in Access if not access.has_happened(now))
+            tests.append((dict(now._writes), bool(now._reads)))
             return False
 
         with answering_tests(note_test):
             run(now)
-        return [access for access in still_to_come if access.has_happened(now)]
+        for written, has_read in tests:
+            if written != now._writes:
+                yield Access(is_write=True, cells_written=len(written))
+            elif now._reads and not (written or has_read):
+                yield Access()
 
-    found = {
-        access for _, some, _ in run_with_each_pick(layout, read, accesses_after_test) for access in some
-    }
-    return Access.WRITE if Access.WRITE in found else next(iter(found), None)
+    paths = run_with_each_pick(layout, read, lambda now: list(accesses(now)))
+    return max((access for _, found, _ in paths for access in found), default=None)
 
 
 def as_resumption(step: HandlerOutcome, paused: Node) -> HandlerOutcome:

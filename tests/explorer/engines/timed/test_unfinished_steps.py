@@ -146,11 +146,10 @@ class AsksTheTable(Chooses):
         return None if now.expires.has_passed else super().write(now)
 
 
-class ChecksAfterWriting(Chooses):
-    def write(self, now):
-        now.writes += 1
-        now.is_stale = now.is_taken and self.may_save
-        return self.become(has_saved=True)
+class WritesFirst(Chooses):
+    def save(self, now):
+        now.writes = 0
+        return self.try_to_save(now)
 
 
 @frozen
@@ -199,7 +198,7 @@ def both_searches(request, monkeypatch):
 
 
 @pytest.mark.usefixtures("both_searches")
-@pytest.mark.parametrize("holder", [Chooses, TimesOut, ReadsFirst, WaitsForTheRow])
+@pytest.mark.parametrize("holder", [Chooses, TimesOut, ReadsFirst, WritesFirst, WaitsForTheRow])
 @pytest.mark.parametrize(("length", "expected"), [("1.9s", "holds"), ("2s", "violated")])
 def test_the_margin_must_outlast_a_pause_between_the_test_and_the_write(holder, length, expected):
     assert outcome(holder, length=length) == expected
@@ -223,7 +222,7 @@ def test_two_pauses_may_interrupt_one_step(length, expected):
 
 
 @pytest.mark.usefixtures("both_searches")
-@pytest.mark.parametrize("holder", [Fenced, FencedRequest, AsksTheTable, ChecksAfterWriting])
+@pytest.mark.parametrize("holder", [Fenced, FencedRequest, AsksTheTable])
 def test_a_test_within_the_transaction_survives_any_pause(holder):
     assert outcome(holder) == "holds"
 
@@ -241,6 +240,16 @@ def test_a_test_after_a_read_without_a_write_reads_the_clock_again():
 
     stale_read = never(lambda world: world["A"].has_saved, name="stale read")
     assert [outcome(one, promise=stale_read) for one in (Reader, HastyReader)] == ["holds", "violated"]
+
+
+def test_a_test_after_the_last_write_reads_the_clock_again():
+    class Verifies(Chooses):
+        def write(self, now):
+            now.is_stale = now.is_taken
+            return self.become(has_saved=self.may_save)
+
+    unnoticed = never(lambda world: world.is_stale and world["A"].has_saved, name="unnoticed")
+    assert [outcome(Verifies, promise=one) for one in (stale_write, unnoticed)] == ["violated", "holds"]
 
 
 def test_a_deadline_that_passes_during_the_pause_has_passed_afterwards():
