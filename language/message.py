@@ -55,6 +55,14 @@ class Message:
         return " ".join(words)
 
 
+@frozen
+class Disconnect(Message):
+    """What a ``Server`` handles in place of an answer if the connection of a call breaks. It is never in flight."""
+
+    is_refused: bool
+    """Whether the request never arrives. Otherwise it may have been executed, or may still be."""
+
+
 class Call(Enum):
     """The role of a message in a call from one node to another."""
 

@@ -17,7 +17,7 @@ from everyway.explorer.mistakes.timer_order import order_in_run
 from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.explorer.verdict import UndecidedBy
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language.finding import assumption
+from everyway.language.finding import ERROR_NEVER_RAISED, assumption
 from everyway.language.transition_system import model_of
 from everyway.support.naming import enumerated
 
@@ -39,12 +39,13 @@ def with_single_faults(
     ``properties`` and ``options`` are the arguments of its check. Any other report is returned as it is.
     A command goes on to larger budgets and sizes, so that a limit never turns the result of plain ``check`` green.
     """
+    first, report = report, _without_unraised_errors(report)
     check = report.check
     goals = [prop.name for prop in check.properties if prop.kind is PropertyKind.POSSIBLE]
     if len(goals) == len(check.properties) or any(
         one.outcome is not Outcome.HOLDS for one in report.verdicts
     ):
-        return report
+        return first
     seconds_left = SEARCH_SHARE * (check.limits.max_seconds or math.inf) - (time.monotonic() - report.began)
     model, within, shared = model_of(check.system), max(seconds_left, 1e-3), _shared_options(check, options)
     if is_command:
@@ -73,6 +74,20 @@ def with_single_faults(
         stopped_by=StopReason.INTERRUPT if found.is_interrupted else report.stopped_by,
         under_single_faults=found,
     )
+
+
+def _without_unraised_errors(report: Report) -> Report:
+    """Return the passes that only ``ERROR_NEVER_RAISED`` withholds. A fault may lead to that error."""
+    withholding = {one.text: one.code for one in report.findings if one.withholds_pass}
+    if set(withholding.values()) != {ERROR_NEVER_RAISED}:
+        return report
+    verdicts = (
+        Verdict(one.property, Outcome.HOLDS)
+        if one.why in withholding and one.property.kind is not PropertyKind.POSSIBLE
+        else one
+        for one in report.verdicts
+    )
+    return evolve(report, verdicts=tuple(verdicts))
 
 
 def checks_with_one_fault(

@@ -11,6 +11,8 @@ steps. ``docs/applications/check-your-code.md`` is the manual.
   ``clean_replay.py`` looks for state that this misses.
 - ``databases/`` runs the SQL of ``sqlite`` and ``postgres`` nodes on real engines.
 - ``facade.py`` decides what a promise sees of these nodes; ``unseen_memory.py`` finds promises that bypass it.
+- ``error_clauses.py`` finds the ``except`` clauses around a call, which decide whether it may raise a
+  ``ConnectionError``; ``library_errors.py`` reports those that nothing reaches.
 - ``programming_errors.py`` reports exceptions that indicate a bug, ``function_use.py`` functions that never ran, ended
   or returned, and ``coverage.py`` the other gaps of a search.
 

@@ -9,6 +9,7 @@ from everyway.language.finding import Basis, Finding, assumption
 from everyway.support.naming import enumerated
 
 from .function_use import FunctionUse, describe_failure
+from .library_errors import LibraryErrors
 from .program import Event, Fired, History
 from .progress import Progress
 from .runtime.execution import Effects, ProcessRun
@@ -22,6 +23,7 @@ class Coverage:
         """The nodes at which the process has had several requests at once."""
         self.has_timers = False
         self.functions = FunctionUse()
+        self._library_errors = LibraryErrors()
         self._is_retrieved: dict[str, bool] = {}
         """For each exception that has ended a task or a callback, whether code has ever retrieved it."""
         self._unmerged: dict[Any, History] = {}
@@ -33,6 +35,9 @@ class Coverage:
     def record_run(self, event: Event, run: ProcessRun) -> None:
         """Record how the functions and tasks of a run have ended."""
         self.functions.record(event, run)
+        self._library_errors.record(
+            (one for *_, clauses in run.guarded_calls() for one in clauses), run.raised
+        )
         for task in run.ended_tasks():
             if task.failure:
                 text = describe_failure(task.failure)
@@ -53,8 +58,14 @@ class Coverage:
         """Record that a history could not be replayed in a fresh interpreter."""
         self._skipped_replays[reason] = None
 
+    def clause_notices(self, id: NodeId, *, are_refuted: bool) -> list[Finding]:
+        """Return the notices about clauses for a library's error that stand, or else those that a run has refuted."""
+        notices = self._library_errors.notices(id, has_timers=self.has_timers)
+        return [notice for notice, is_refuted in notices.items() if is_refuted == are_refuted]
+
     def findings(self, id: NodeId) -> Iterator[Finding]:
         """Yield what the search has not covered."""
+        yield from self.clause_notices(id, are_refuted=False)
         if lost := [text for text, is_retrieved in self._is_retrieved.items() if not is_retrieved]:
             text = f"{id}: a background task or callback raised {' or '.join(lost)}, and no code noticed"
             yield Finding("exception-never-retrieved", text)

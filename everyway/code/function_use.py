@@ -7,7 +7,7 @@ from everyway.language import NodeId
 from everyway.language.finding import Finding
 
 from .messages import Failure, Request
-from .program import Answered, Event, Program, Requested, Started
+from .program import Answered, Disconnected, Event, Program, Requested, Started
 from .runtime.execution import ProcessRun
 
 
@@ -30,7 +30,7 @@ class FunctionUse:
         match event:
             case Started(name) | Requested(request=Request(name)):
                 self.started.add(name)
-            case Answered(answer=Failure(kind)):
+            case Answered(answer=Failure(kind)) | Disconnected(error=kind):
                 self._call_errors.add(kind)
         for name, outcome in run.outcomes:
             self._record_end(name, outcome if isinstance(outcome, Failure) else None)

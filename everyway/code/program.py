@@ -43,6 +43,18 @@ class Answered:
 
 
 @frozen
+class Disconnected:
+    """The connection of a call breaks."""
+
+    callee: NodeId
+    number: int
+    """Its index among the open calls to the callee."""
+    error: type[ConnectionError]
+    is_refused: bool
+    """Whether the request never arrives."""
+
+
+@frozen
 class Fired:
     """A timer fires."""
 
@@ -55,7 +67,7 @@ class Resumed:
     """The event loop continues with the callbacks that are ready."""
 
 
-Event = Started | Requested | Answered | Fired | Resumed
+Event = Started | Requested | Answered | Disconnected | Fired | Resumed
 
 
 @frozen(cache_hash=True)

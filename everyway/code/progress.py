@@ -7,6 +7,7 @@ from everyway.language import NodeId
 from everyway.support.naming import enumerated, spaced
 
 from .captions import Citation
+from .error_clauses import connection_errors
 from .program import History, Program
 from .runtime.execution import ProcessRun
 from .runtime.sandbox import Sandbox, run_sandboxed
@@ -22,6 +23,7 @@ class Progress:
             "_hash",
             "_id",
             "_program",
+            "breakable",
             "callees",
             "callers",
             "due",
@@ -37,6 +39,12 @@ class Progress:
         self.positions, self.due, self.is_paused = run.positions, run.due, run.is_paused
         self.callers, self.callees = run.callers, run.callees
         self.served = run.served
+        self.breakable = {
+            (callee, number): (request, errors)
+            for callee, number, request, clauses in run.guarded_calls()
+            if (errors := connection_errors(clauses))
+        }
+        """The open calls that may raise a connection error, each with its request and the classes of those errors."""
         self.snapshot, self.unknown = run.snapshot()
         self._content = self.snapshot, history if self.unknown else None
         self._hash = hash(self._content)

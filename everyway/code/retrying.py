@@ -1,4 +1,4 @@
-"""Repeats a call that times out, for designs that are written as ``async def`` functions."""
+"""Repeats a call that times out or loses its connection, for designs that are written as ``async def`` functions."""
 
 import asyncio
 import inspect
@@ -17,9 +17,9 @@ async def retry[T](
     attempts: int | Literal["any"] = "any",
     within: float = 5,
 ) -> T:
-    """Return ``await call(*arguments)``, and repeat the call whenever it times out.
+    """Return ``await call(*arguments)``, and repeat the call after a ``TimeoutError`` or a ``ConnectionError``.
 
-    An attempt that has timed out may still take effect, even after a later one.
+    An attempt that has failed may still take effect, even after a later one.
 
     Args:
         call: a method of another node, or an ``async def`` function. Use ``functools.partial`` for keyword arguments.
@@ -27,14 +27,14 @@ async def retry[T](
         attempts: the largest number of calls, or ``"any"``.
         within: the time limit of each attempt, in seconds.
 
-    Raises ``TimeoutError`` if the last attempt times out. Any other exception ends the attempts at once.
+    Raises that error if the last attempt fails too. Any other exception ends the attempts at once.
     """
     _check_arguments(call, attempts, within)
     while True:
         try:
             async with asyncio.timeout(within):
                 return await call(*arguments)
-        except TimeoutError:
+        except TimeoutError, ConnectionError:
             if attempts == 1:
                 raise
             if attempts != "any":  # an unlimited count would make the state space infinite

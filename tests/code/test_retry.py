@@ -1,4 +1,4 @@
-"""``retry`` repeats a call that times out, and refuses wrong arguments."""
+"""``retry`` repeats a call that times out or loses its connection, and refuses wrong arguments."""
 
 import asyncio
 from functools import partial
@@ -51,7 +51,7 @@ def test_it_runs_outside_a_check():
     async def flaky(name):
         calls.append(name)
         if len(calls) < 3:
-            raise TimeoutError
+            raise (TimeoutError, ConnectionResetError)[len(calls) - 1]
         return name
 
     assert asyncio.run(retry(flaky, "ann")) == "ann"

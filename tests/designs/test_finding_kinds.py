@@ -472,6 +472,7 @@ ROWS = {
     "function-never-ended": in_code(code.deadlock_first, scope=AS_WRITTEN),
     "function-always-raises": in_code(code.raise_first, scope=AS_WRITTEN),
     "function-raised": in_code(code.raise_first, scope=AS_WRITTEN),
+    "error-never-raised": in_code(code.retry_after_library_error, scope=""),
     "exception-never-retrieved": in_code(code.raise_in_background, scope=AS_WRITTEN),
     "states-not-merged": Row(lambda: check(code.sale(code.hold_a_hash, code.take_if_left))),
     "clean-replay-skipped": Row(check_without_fork, SAMPLED),

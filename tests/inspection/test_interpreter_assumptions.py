@@ -26,7 +26,8 @@ READERS = {
     "the call stack": (
         r"_getframe|currentframe|_current_frames|walk_stack|walk_tb|\b(f_back|f_code|f_globals|f_locals|tb_frame)\b",
         """
-        code.captions code.databases.nondeterminism code.facade code.programming_errors code.retrying
+        code.captions code.databases.nondeterminism code.error_clauses code.facade code.programming_errors
+        code.retrying
         code.runtime.event_loop code.runtime.execution code.runtime.sandbox code.service_call code.state.snapshot
         code.task_sets counterexamples.values.invocation explorer.executors.local explorer.control.interrupts
         explorer.control.stuck_calls explorer.control.unraisable explorer.control.watchdog inspection.inputs
@@ -45,7 +46,7 @@ READERS = {
         r"\b(cr|gi|ag|gr)_(frame|await|yieldfrom)\b|\bread_frame\b",
         """
         code.captions code.databases.nondeterminism code.runtime.execution code.service_call code.state.snapshot
-        inspection.contents inspection.frames language.purity.dropped_steps live.actors.background
+        code.error_clauses inspection.contents inspection.frames language.purity.dropped_steps live.actors.background
         live.actors.event_loops live.actors.source_lines
         """,
     ),
@@ -61,7 +62,7 @@ READERS = {
     "bytecode": (
         r"\bdis\.|\binstructions_of\b|\bco_(code|consts|names|exceptiontable)\b",
         """
-        code.service_call explorer.engines.disagreement explorer.growth.largest_number
+        code.error_clauses code.service_call explorer.engines.disagreement explorer.growth.largest_number
         explorer.mistakes.slips.assumptions explorer.mistakes.slips.undecorated explorer.provenance.fingerprint
         inspection.name_clashes inspection.references inspection.source invariants.machinery.state_constraint
         invariants.machinery.sufficient_condition language.handler language.purity.asserts
@@ -74,7 +75,7 @@ READERS = {
     "the garbage collector": (
         r"\bgc\.get_(referents|referrers|objects)\b|\bgetrefcount\b",
         """
-        code.databases.adapter code.state.locations code.state.memory code.state.snapshot
+        code.databases.adapter code.error_clauses code.state.locations code.state.memory code.state.snapshot
         explorer.engines.tables.arrays explorer.mistakes.purity inspection.attributes inspection.frames
         live.actors.nondeterminism live.actors.probes live.actors.semaphores live.actors.shared_values
         live.actors.threads live.actors.zygote live.interpreters.transfer live.postgres.libraries

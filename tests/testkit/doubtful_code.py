@@ -80,6 +80,17 @@ async def raise_in_background(stock):
     asyncio.create_task(raise_first(stock))  # noqa: RUF006
 
 
+class ConnectError(Exception):
+    """Like that of httpx, it is not derived from ``ConnectionError``."""
+
+
+async def retry_after_library_error(stock):
+    try:
+        await stock.take()
+    except ConnectError:
+        await stock.take()
+
+
 async def misspell_later(stock):
     await stock.take()
     (await stock.count()).to_text()

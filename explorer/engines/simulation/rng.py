@@ -21,6 +21,7 @@ ORDINARY = 0
 _PLAIN_FAULT = 6
 """The number of the faults of plain transition systems."""
 _NUMBERS = {Kind(kind.step): kind.walk_number for kind in FAULTS.values()}
+_NUMBERS[Kind.DISCONNECT] = _PLAIN_FAULT  # a protocol has no such faults, so the number is free
 KINDS = max(_PLAIN_FAULT, *_NUMBERS.values()) + 1
 _STRIDE, _FIRST, _SECOND = 0x9E3779B97F4A7C15, 0xBF58476D1CE4E5B9, 0x94D049BB133111EB
 _MASK_64 = (1 << 64) - 1

@@ -27,7 +27,7 @@ from everyway.invariants.machinery.promise_code import names_used
 from everyway.invariants.machinery.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
 from everyway.language.faults import FAULTS
-from everyway.language.finding import COPY_WITHHELD, Basis, Finding
+from everyway.language.finding import COPY_WITHHELD, ERROR_NEVER_RAISED, Basis, Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.transition_system import TransitionSystem, initial_nodes
 
@@ -80,7 +80,7 @@ class Coverage:
     sent: tuple[str, ...] = field(converter=_names)
     """The classes of the messages that nodes sent."""
     premises: tuple[str, ...] = field(converter=_names)
-    """The properties whose premise was true in some state."""
+    """The properties whose premise was true in some state, and the texts of ``Node._refuted_findings``."""
     findings: tuple[Finding, ...] = field(converter=_findings)
     """The findings of this check as a single check."""
     code_findings: tuple[Finding, ...] = field(converter=_findings)
@@ -132,6 +132,7 @@ def measure_coverage(
     premises = [name for name, count in statistics.premises.items() if count]
     if not isinstance(system, System):
         return Coverage((), (), (), (), (), premises, findings, code_findings)
+    premises += [one.text for node in system.start.values() for one in node._refuted_findings()]
     envelopes: set[Envelope] = {one for world in system.initial() for one in world.in_flight()}
     envelopes.update(one for action in actions if isinstance(action, Action) for one in action.sent)
     struck = {kind for kind, budget in system.faults if budget}
@@ -278,7 +279,13 @@ class TotalCoverage:
             found.append(START_OUTSIDE_BOUNDARY)
         common = set(first.code_findings).intersection(*(each.code_findings for each in others))
         found += [one for one in first.code_findings if one in common and self._has_complete_check]
+        refuted = {text for each in self._checks for text in each.premises}
         for each in self._checks:
+            found += [
+                one
+                for one in each.code_findings
+                if one.code == ERROR_NEVER_RAISED and one.text not in refuted
+            ]
             found += [one for one in each.findings if one.is_assumption or one.rests_on is Basis.SAMPLE]
             found += established(each.code_findings, is_complete=False)
         # Each bound on copies has its own assumption. Only the lowest applies to all results.
