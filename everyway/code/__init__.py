@@ -30,4 +30,4 @@ from .service import service
 
 __all__ = ["client", "no_mistakes", "pick", "postgres", "process", "retry", "service", "sqlite", "worker"]
 
-interpreter.require(interpreter.FOR_TRACING)
+interpreter.require({**interpreter.FOR_TRACING, **interpreter.FOR_ASYNCIO})

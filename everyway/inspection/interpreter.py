@@ -14,23 +14,26 @@ import itertools
 import os
 import sys
 from collections.abc import Callable, Mapping
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from contextvars import ContextVar
 from functools import lru_cache, partial
 from types import FrameType, MappingProxyType, coroutine
 from typing import Any
+lazy import asyncio
 
 from everyway.support.errors import InstallationError
 
 from .attributes import cache_entries
 from .references import (
     assigns_nonlocals,
+    closure_of,
     imports_in,
     instructions_of,
     nested_codes,
     numbers_in,
     references_of,
 )
+lazy from .outer_loop import OuterLoop
 
 _BYTECODE_SAMPLE = """
 def sample(item, other):
@@ -143,6 +146,58 @@ def _shows_cache_entries() -> bool:
     return all(cache_entries(cached) == [1, [1]] for cached in caches)
 
 
+def _can_leave_task() -> bool:
+    async def inner() -> bool:
+        return asyncio.current_task() is not None
+
+    async def outer() -> bool:
+        before = asyncio.get_running_loop(), asyncio.current_task()
+        return (
+            _run_beside_current_task(inner) and (asyncio.get_running_loop(), asyncio.current_task()) == before
+        )
+
+    return _run_beside_current_task(outer)
+
+
+def _shows_exception_handlers() -> bool:
+    async def sample() -> bool:
+        task: Any = asyncio.create_task(asyncio.sleep(0))
+        gathered = asyncio.gather(task, return_exceptions=True)
+        [(callback, _)] = task._callbacks
+        is_awaited = task._asyncio_awaited_by == {asyncio.current_task()}
+        await gathered
+        return is_awaited and closure_of(callback)["return_exceptions"] is True
+
+    with ExitStack() as stack:
+        stack.enter_context(suppress(KeyError))
+        [(_, exit_method)] = vars(stack)["_exit_callbacks"]
+    return (
+        vars(exit_method.__self__)["_exceptions"] == (KeyError,)
+        and any(one.opname == "PUSH_EXC_INFO" for one in instructions_of(require.__code__))
+        and _run_beside_current_task(sample)
+    )
+
+
+def _run_beside_current_task(function: Callable[[], Any]) -> bool:
+    """Return the result of an ``async`` function without timers, run on a loop that opens no socket."""
+    ready: list[Callable[[], object]] = []
+
+    class Loop(asyncio.BaseEventLoop):
+        def call_soon(self, callback: Any, *arguments: Any, context: Any = None) -> Any:
+            ready.append(partial(callback, *arguments))
+
+    outer, loop = OuterLoop(), Loop()
+    try:
+        outer.replace(loop)
+        task = loop.create_task(function())
+        for callback in ready:
+            callback()
+        return bool(task.result())
+    finally:
+        outer.restore()
+        loop.close()
+
+
 def _reports_events() -> bool:
     def sample() -> None:
         with suppress(ZeroDivisionError):
@@ -193,12 +248,17 @@ FOR_TRACING: SelfTests = {
     "trace and profile functions see each call, instruction and exception": _reports_events,
 }
 """Only the parts that trace code run these tests, because a debugger may object to them."""
+FOR_ASYNCIO: SelfTests = {
+    "asyncio's current task can be left for a task of another loop, and entered again": _can_leave_task,
+    "tasks and context managers show what would handle an exception": _shows_exception_handlers,
+}
+"""Only ``everyway.code`` runs these tests."""
 
 
 def require(tests: SelfTests) -> None:
     """Raise ``InstallationError`` unless all these assumptions hold."""
     for assumption, test in tests.items():
-        with suppress(AttributeError, LookupError, StopIteration, TypeError, ValueError):
+        with suppress(AttributeError, LookupError, RuntimeError, StopIteration, TypeError, ValueError):
             if test():
                 continue
         raise InstallationError(

@@ -4,6 +4,7 @@
 breaks one. ``tests/code/test_snapshot.py`` tests the layout of frames.
 """
 
+import asyncio
 import dis
 import gc
 import os
@@ -81,6 +82,10 @@ READERS = {
         live.actors.threads live.actors.zygote live.interpreters.transfer live.postgres.libraries
         """,
     ),
+    "asyncio's private state": (
+        r"\b_(enter|leave)_task\b|\b_asyncio_awaited_by\b",
+        "code.error_clauses inspection.outer_loop live.races.frameworks.starlette",
+    ),
     "trace events": (
         r"\bset(trace|profile)\b|\bsys\.monitoring\b",
         """
@@ -102,7 +107,7 @@ def test_each_reader_is_listed(subject):
     assert found - {interpreter.__name__} == {f"everyway.{name}" for name in listed.split()}
 
 
-SELF_TESTS = {**interpreter.FOR_ALL_CHECKS, **interpreter.FOR_TRACING}
+SELF_TESTS = {**interpreter.FOR_ALL_CHECKS, **interpreter.FOR_TRACING, **interpreter.FOR_ASYNCIO}
 
 
 @pytest.mark.parametrize("assumption", SELF_TESTS)
@@ -132,6 +137,8 @@ OPERATIONS = """
         (gc, "get_referents", lambda *_: [], "what built-in objects hold"),
         (gc, "is_tracked", lambda _: False, "what built-in objects hold"),
         (interpreter, "cache_entries", lambda _: [], "entries of a functools cache"),
+        (asyncio.tasks, "_enter_task", lambda *_: None, "current task can be left"),
+        (interpreter, "closure_of", lambda _: {}, "what would handle an exception"),
         (sys, "settrace", lambda _: None, "trace and profile"),
         (sys, "setprofile", lambda _: None, "trace and profile"),
     ],

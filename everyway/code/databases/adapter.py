@@ -5,15 +5,16 @@ import gc
 import inspect
 import os
 import sys
-from asyncio import events
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache, lru_cache
 from typing import Any
 
 from everyway.code.messages import Failure, Request, Result, failure_of, method_of, result_of
+from everyway.code.runtime.exclusion import RUN_LOCK
 from everyway.code.state.snapshot import ValueSnapshot
 from everyway.inspection.attributes import attributes_of
+from everyway.inspection.outer_loop import OuterLoop
 from everyway.language import EverywayError, ModelError
 
 from .interruptions import reraising_interruptions
@@ -199,9 +200,17 @@ async def resolve(value: Any) -> Any:
 
 
 def run_on_event_loop[T](work: Coroutine[Any, Any, T]) -> T:
-    """Run a coroutine on a real event loop, which drivers need for threads and sockets. Works inside another loop."""
-    outer = events._get_running_loop()
-    events._set_running_loop(None)
+    """Run a coroutine on a real event loop, which drivers need for threads and sockets. Works inside another task."""
+    outer = OuterLoop()
+    with RUN_LOCK:
+        try:
+            outer.replace(None)
+            return _run_until_complete(work)
+        finally:
+            outer.restore()
+
+
+def _run_until_complete[T](work: Coroutine[Any, Any, T]) -> T:
     loop = _event_loop(os.getpid())
     task = loop.create_task(work)
 
@@ -216,11 +225,8 @@ def run_on_event_loop[T](work: Coroutine[Any, Any, T]) -> T:
             loop.set_exception_handler(handle_error)
             return loop.run_until_complete(task)
     finally:
-        try:
-            if task.cancel():  # interrupted by Ctrl-C or a time limit: let it close its connections
-                loop.run_until_complete(asyncio.wait([task]))
-        finally:
-            events._set_running_loop(outer)
+        if task.cancel():  # interrupted by Ctrl-C or a time limit: let it close its connections
+            loop.run_until_complete(asyncio.wait([task]))
 
 
 @cache
