@@ -145,7 +145,8 @@ def _nodes_of(code: CodeType) -> tuple[ast.AST, ...]:
     for function in ast.walk(source.tree):
         if not isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef):
             continue
-        if (function.decorator_list or [function])[0].lineno == code.co_firstlineno:
+        first = function.decorator_list[0] if function.decorator_list else function
+        if first.lineno == code.co_firstlineno:
             nodes = ast.walk(function)
             return function, *(one for one in nodes if isinstance(one, kinds) or _reads(one, "exception"))
     return ()

@@ -63,7 +63,7 @@ def _notice(id: NodeId, clause: Clause, kind: type) -> Finding:
         f"connection causes it, add the built-in ConnectionError to that clause; or let the fake raise it before and "
         f"after its effect: if pick(False, True): raise {name}(...)"
     )
-    return Finding(ERROR_NEVER_RAISED, text, role=id)
+    return Finding(ERROR_NEVER_RAISED, text, subject=kind.__name__, role=id)
 
 
 def _is_of_library(kind: type) -> bool:

@@ -183,8 +183,8 @@ def _run_beside_current_task(function: Callable[[], Any]) -> bool:
     ready: list[Callable[[], object]] = []
 
     class Loop(asyncio.BaseEventLoop):
-        def call_soon(self, callback: Any, *arguments: Any, context: Any = None) -> Any:
-            ready.append(partial(callback, *arguments))
+        def call_soon(self, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
+            ready.append(partial(callback, *args))
 
     outer, loop = OuterLoop(), Loop()
     try:

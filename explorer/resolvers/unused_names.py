@@ -80,6 +80,7 @@ def _known_names(system: System | Shared) -> Iterator[str]:
     runs_code = any(node._runs() for node in system.start.values())
     if runs_code:
         yield from (function.__name__ for function in system.code.functions)
+        yield from (error.__name__ for error in with_subclasses(Exception))
     messages = message_types(system.node_classes)
     used = (type(system.protocol), *system.node_classes, *messages)
     classes = {base for kind in used for base in kind.__mro__}

@@ -327,6 +327,14 @@ def test_a_clause_for_an_error_of_a_library_that_nothing_raises_withholds_the_pa
     )
 
 
+def test_a_model_may_declare_that_an_error_is_never_raised():
+    class Declared(Trade):
+        may_be_unused = ("TransportError",)
+
+    protocol = Declared((catching(TransportError),))
+    assert check(protocol, sold_once, losses=1).verdicts[0].outcome is Outcome.HOLDS
+
+
 class StrictShop(Shop):
     def sell(self):
         if self.sold:
