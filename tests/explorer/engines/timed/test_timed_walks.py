@@ -3,11 +3,26 @@
 from unittest import mock
 
 import pytest
+from attrs import frozen
 from testkit.random_cases import CAMPAIGN
 from testkit.random_timed_cases import random_case, random_extended_case
 from testkit.timed_designs import Failover
 
-from everyway import Outcome, check
+from everyway import (
+    PASSED,
+    Deadline,
+    Node,
+    Outcome,
+    Protocol,
+    Timing,
+    check,
+    choice,
+    deadline,
+    durable,
+    never,
+    suspect,
+    timeout,
+)
 from everyway.answer.traces import trace_for
 from everyway.explorer import Check
 from everyway.explorer.engine import Allowance
@@ -69,3 +84,56 @@ def test_an_unfinished_check_counts_the_zones_of_all_its_searches():
         short, long = (decide_timed(prepared, Allowance(work), simulates=False) for work in (0.03, 0.08))
     assert not long.is_complete
     assert long.statistics.states > short.statistics.states > 11
+
+
+@frozen
+class Holder(Node):
+    lease = deadline("8s")
+    until: Deadline | None = durable(None)
+    has_saved: bool = durable(False)
+    has_suspected: bool = durable(False)
+
+    @choice
+    def acquire(self, now):
+        if self.until is None:
+            now.expires = until = self.lease()
+            return self.become(until=until)
+
+    @choice
+    def save(self, now):
+        if self.until and not self.has_saved and not self.until.has_passed:
+            now.is_late = now.expires.has_passed
+            return self.become(has_saved=True)
+
+    @suspect(after="4..5s")
+    def notice(self, _):
+        if not self.has_suspected:
+            return self.become(has_suspected=True)
+
+
+class Bystander(Node):
+    can_fail = False
+
+    @timeout(after="5s")
+    def tick(self):
+        return self.stay()
+
+
+class Paused(Protocol):
+    def variables(self):
+        return {"expires": PASSED, "is_late": False}
+
+    def nodes(self):
+        return {"A": Holder(), "B": Bystander()}
+
+
+def test_walks_find_what_a_node_does_after_a_long_pause():
+    promises = [
+        never(lambda world: world.is_late, name="late write"),
+        never(lambda world: world["A"].has_suspected, name="suspicion"),
+    ]
+    prepared = Check.of(Paused(), promises, pauses=1, timing=Timing("0s"))
+    verdicts = walked(prepared, 0.2)
+    assert {verdict.property for verdict in verdicts} == set(promises)
+    for verdict in verdicts:
+        trace_for(prepared, verdict)
