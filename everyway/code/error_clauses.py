@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 
 from everyway.inspection.frames import read_frame
 from everyway.inspection.ownership import Owner, owner_of
-from everyway.inspection.references import closure_of, instructions_of
+from everyway.inspection.references import closure_of, except_clauses_in
 from everyway.inspection.source import current_source, source_of
 
 _SPECIFIC_ERRORS = (BrokenPipeError, ConnectionAbortedError, ConnectionRefusedError, ConnectionResetError)
@@ -112,8 +112,9 @@ def _clauses_in(outermost: Any, *, anywhere: bool = False) -> Iterator[Clause]:
             continue
         code = frame.f_code
         nodes = _nodes_of(code)
-        if not nodes and any(one.opname == "PUSH_EXC_INFO" for one in instructions_of(code)):
-            yield _CATCH_ALL  # it has no source, but some handler
+        for line, text in () if nodes else except_clauses_in(code):  # without source, all clauses count
+            classes = _classes([_parsed(text)], frame)
+            yield Clause(classes, code.co_filename, line, range(code.co_firstlineno, line))
         for node in nodes:
             if anywhere and _reads(node, "exception"):
                 yield _CATCH_ALL
@@ -166,7 +167,7 @@ def _handlers(
 ) -> Iterator[tuple[int, list[ast.expr]]]:
     """Yield the line of each ``except`` or ``suppress`` of a statement, with the expressions for its classes."""
     if isinstance(statement, ast.Try | ast.TryStar):
-        yield from ((one.lineno, [one.type or ast.Name("BaseException")]) for one in statement.handlers)
+        yield from ((one.lineno, [one.type or _parsed("BaseException")]) for one in statement.handlers)
         return
     for call in (item.context_expr for item in statement.items):
         if isinstance(call, ast.Call) and ast.unparse(call.func).rpartition(".")[2] == "suppress":
@@ -183,6 +184,11 @@ def _classes(expressions: Iterable[ast.expr], frame: FrameType) -> tuple[type, .
                 value = eval(code, frame.f_globals, frame.f_locals)
         classes += _flattened(value)
     return tuple(classes)
+
+
+@lru_cache(maxsize=1 << 10)
+def _parsed(text: str) -> ast.expr:
+    return ast.parse(text, mode="eval").body
 
 
 @lru_cache(maxsize=1 << 10)

@@ -27,6 +27,7 @@ from .attributes import cache_entries
 from .references import (
     assigns_nonlocals,
     closure_of,
+    except_clauses_in,
     imports_in,
     instructions_of,
     nested_codes,
@@ -168,12 +169,21 @@ def _shows_exception_handlers() -> bool:
         await gathered
         return is_awaited and closure_of(callback)["return_exceptions"] is True
 
+    def guarded(function: Callable[[], None]) -> None:
+        try:
+            function()
+        except KeyError, os.error:  # noqa: UP024
+            pass
+        except:  # noqa: E722
+            return
+
     with ExitStack() as stack:
         stack.enter_context(suppress(KeyError))
         [(_, exit_method)] = vars(stack)["_exit_callbacks"]
     return (
         vars(exit_method.__self__)["_exceptions"] == (KeyError,)
-        and any(one.opname == "PUSH_EXC_INFO" for one in instructions_of(require.__code__))
+        and [text for _, text in except_clauses_in(guarded.__code__)]
+        == ["KeyError, os.error", "BaseException"]
         and _run_beside_current_task(sample)
     )
 

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import cache, lru_cache
-from itertools import accumulate
+from itertools import accumulate, pairwise
 from pathlib import Path
 from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
@@ -300,6 +300,32 @@ def closure_of(function: FunctionType) -> dict[str, Any]:
     """Return the bound variables of a function's closure."""
     values = {name: read_cell(cell) for name, cell in cells_of(function).items()}
     return {name: value for name, value in values.items() if value is not UNSET}
+
+
+@lru_cache(maxsize=1 << 10)
+def except_clauses_in(code: CodeType) -> tuple[tuple[int, str], ...]:
+    """Return the line of each ``except`` clause in some bytecode, with an expression for its classes.
+
+    That is ``BaseException`` for a bare clause, and for one with anything but dotted names.
+    """
+    ignored = ("NOT_TAKEN", "NOP", "BUILD_TUPLE")
+    instructions = [one for one in instructions_of(code) if one.opname not in ignored]
+    found: list[tuple[int, str]] = []
+    names: list[str] = []
+    next_clauses = set()
+    for before, one in pairwise(instructions):
+        if before.opname == "CHECK_EXC_MATCH":
+            next_clauses.add(one.argval)  # the target of the jump
+        is_start = before.opname == "PUSH_EXC_INFO" or one.offset in next_clauses
+        if one.opname in ("CHECK_EXC_MATCH", "CHECK_EG_MATCH") or (is_start and one.opname == "POP_TOP"):
+            found.append((one.line_number or 0, ", ".join(() if is_start else names) or "BaseException"))
+        if one.opname.startswith(("LOAD_GLOBAL", "LOAD_FAST", "LOAD_DEREF")):
+            names.append(one.argval)
+        elif one.opname == "LOAD_ATTR" and names:
+            names[-1] += f".{one.argval}"
+        else:
+            names = []
+    return tuple(found)
 
 
 def defaults_of(function: FunctionType) -> dict[str, Any]:

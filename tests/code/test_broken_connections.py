@@ -149,16 +149,17 @@ async def as_completed(shop):
             return await result
 
 
-def without_source():
+def without_source(errors):
     variables = {"__name__": __name__}
-    exec("async def attempt(shop):\n try: return await shop.sell()\n except OSError: pass", variables)
+    exec(f"async def attempt(shop):\n try: return await shop.sell()\n except{errors}: pass", variables)
     return variables["attempt"]
 
 
 @pytest.mark.parametrize(
     "attempt",
     [
-        *(by_name, bare, suppressed, forgiving(plain), without_source()),
+        *(by_name, bare, suppressed, forgiving(plain)),
+        *map(without_source, ("", " (KeyError, OSError)", "* OSError", " tuple([OSError])")),
         *map(catching, (Exception, OSError, NETWORK_ERRORS, ConnectionResetError, BrokenPipeError)),
         *(in_exit_stack, in_generator_context, in_class_context, in_async_generator, in_task_group),
         *(around_gather, around_shield, returned_by_gather, after_wait, as_completed),
@@ -188,7 +189,15 @@ async def only_retries(shop):
 
 
 @pytest.mark.parametrize(
-    "buy", [plain, catching(TimeoutError), catches_elsewhere, only_cleans_up, only_retries]
+    "buy",
+    [
+        plain,
+        catching(TimeoutError),
+        without_source(" TimeoutError"),
+        catches_elsewhere,
+        only_cleans_up,
+        only_retries,
+    ],
 )
 def test_other_code_gets_no_further_steps(buy):
     system = System(Trade((buy,)), Faults(losses=1, crashes=1))

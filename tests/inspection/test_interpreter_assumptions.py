@@ -63,7 +63,7 @@ READERS = {
     "bytecode": (
         r"\bdis\.|\binstructions_of\b|\bco_(code|consts|names|exceptiontable)\b",
         """
-        code.error_clauses code.service_call explorer.engines.disagreement explorer.growth.largest_number
+        code.service_call explorer.engines.disagreement explorer.growth.largest_number
         explorer.mistakes.slips.assumptions explorer.mistakes.slips.undecorated explorer.provenance.fingerprint
         inspection.name_clashes inspection.references inspection.source invariants.machinery.state_constraint
         invariants.machinery.sufficient_condition language.handler language.purity.asserts
