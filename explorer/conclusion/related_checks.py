@@ -15,7 +15,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Model, System
 from everyway.language.arguments import with_parameters
 from everyway.language.semantics.time_mode import TimeMode
-from everyway.language.time.timing import states_pauses
+from everyway.language.time.timing import tries_pauses
 
 _NEED_DECLARED_FIELDS = ("crashes", "restarts", "wipes")
 """The faults that are an error in a model whose fields are neither durable nor volatile."""
@@ -56,7 +56,7 @@ def _fault_groups(system: System) -> list[tuple[str, ...]]:
     groups.append(("crashes", "restarts"))
     if any(kind == "wipes" for assumption in system.protocol.assumes for kind, _ in assumption.at_most):
         groups.append(("wipes",))
-    if system.time_mode is TimeMode.DURATIONS and states_pauses(system):
+    if system.time_mode is TimeMode.DURATIONS and tries_pauses(system):
         groups.append(("pauses",))
     return groups
 

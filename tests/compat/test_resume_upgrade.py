@@ -457,3 +457,9 @@ def test_changed_handler_results_or_a_newer_format_restart_the_search(tmp_path, 
     report = commit(tmp_path, resumes=True)
     assert reason in report.statistics.checkpoint_error
     assert (report.is_complete, report["agreement"].outcome) == (True, Outcome.HOLDS)
+
+
+def test_a_journal_with_pauses_starts_again(stored):
+    folder, asked = stored("0.19/pauses-climb"), Check.of("lease-lock", variant="timed", pauses=1)
+    used, problem = recalled(folder, asked)
+    assert (used, "a pause interrupted no transaction" in problem) == ([], True)
