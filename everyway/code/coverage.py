@@ -1,9 +1,9 @@
 """Records which behaviour of a process a search has covered, and derives findings from it."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
-from everyway.language import NodeId
+from everyway.language import Node, NodeId
 from everyway.language.code_timers import MAX_OUTLIVED
 from everyway.language.finding import Basis, Finding, assumption
 from everyway.support.naming import enumerated
@@ -58,14 +58,14 @@ class Coverage:
         """Record that a history could not be replayed in a fresh interpreter."""
         self._skipped_replays[reason] = None
 
-    def clause_notices(self, id: NodeId, *, are_refuted: bool) -> list[Finding]:
+    def clause_notices(self, id: NodeId, nodes: Mapping[NodeId, Node], *, are_refuted: bool) -> list[Finding]:
         """Return the notices about clauses for a library's error that stand, or else those that a run has refuted."""
-        notices = self._library_errors.notices(id, has_timers=self.has_timers)
+        code = (one for node in nodes.values() for one in node._runs())
+        notices = self._library_errors.notices(id, code, has_timers=self.has_timers)
         return [notice for notice, is_refuted in notices.items() if is_refuted == are_refuted]
 
     def findings(self, id: NodeId) -> Iterator[Finding]:
         """Yield what the search has not covered."""
-        yield from self.clause_notices(id, are_refuted=False)
         if lost := [text for text, is_retrieved in self._is_retrieved.items() if not is_retrieved]:
             text = f"{id}: a background task or callback raised {' or '.join(lost)}, and no code noticed"
             yield Finding("exception-never-retrieved", text)

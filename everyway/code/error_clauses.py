@@ -48,6 +48,8 @@ class Clause(NamedTuple):
     line: int = 0
     guarded: range = range(0)
     """The lines whose exceptions it gets."""
+    calls_again: bool = False
+    """Whether it is in a loop or has an ``await`` of its own, as a retry does."""
 
 
 _CATCH_ALL = Clause((BaseException,))
@@ -123,8 +125,9 @@ def _clauses_in(outermost: Any, *, anywhere: bool = False) -> Iterator[Clause]:
             guarded = range(node.body[0].lineno, (node.body[-1].end_lineno or 0) + 1)
             is_around = frame.f_lineno in guarded
             if is_around or (anywhere and _may_read_outcome(node)):
+                calls_again = _may_call_again(node, nodes[0])
                 for line, names in _handlers(node):
-                    yield Clause(_classes(names, frame), code.co_filename, line, guarded)
+                    yield Clause(_classes(names, frame), code.co_filename, line, guarded, calls_again)
             if is_around and isinstance(node, ast.With | ast.AsyncWith):
                 content = read_frame(running, code)
                 for value in content.objects if content else ():
@@ -162,12 +165,33 @@ def _may_read_outcome(statement: ast.Try | ast.TryStar | ast.With | ast.AsyncWit
     return any(isinstance(node, ast.Await) or _reads(node, "result") for node in nodes)
 
 
+@lru_cache(maxsize=1 << 10)
+def _may_call_again(statement: ast.stmt, function: ast.AST) -> bool:
+    loops = (node for node in ast.walk(function) if isinstance(node, ast.For | ast.AsyncFor | ast.While))
+    in_handlers = (node for handler in getattr(statement, "handlers", ()) for node in ast.walk(handler))
+    is_in_loop = any(statement in ast.walk(loop) for loop in loops)
+    return is_in_loop or any(isinstance(node, ast.Await) for node in in_handlers)
+
+
+def _tested_classes(handler: ast.ExceptHandler) -> list[ast.expr]:
+    """Return the expressions for the classes with which a handler tests its exception by ``isinstance``."""
+    classes = []
+    for node in ast.walk(handler):
+        match node:
+            case ast.Call(ast.Name("isinstance"), [ast.Name(name), tested]) if name == handler.name:
+                classes.append(tested)
+    return classes
+
+
 def _handlers(
     statement: ast.Try | ast.TryStar | ast.With | ast.AsyncWith,
 ) -> Iterator[tuple[int, list[ast.expr]]]:
     """Yield the line of each ``except`` or ``suppress`` of a statement, with the expressions for its classes."""
     if isinstance(statement, ast.Try | ast.TryStar):
-        yield from ((one.lineno, [one.type or _parsed("BaseException")]) for one in statement.handlers)
+        for handler in statement.handlers:
+            yield handler.lineno, [handler.type or _parsed("BaseException")]
+            if tested := _tested_classes(handler):
+                yield handler.lineno, tested
         return
     for call in (item.context_expr for item in statement.items):
         if isinstance(call, ast.Call) and ast.unparse(call.func).rpartition(".")[2] == "suppress":

@@ -13,6 +13,7 @@ from everyway import Faults, Kind, Outcome, System, always, check
 from everyway.api.schedules import follow, spell
 from everyway.code import client, pick, retry, service
 from everyway.explorer import Exploration
+from everyway.inspection.ownership import Owner
 from everyway.testing import assert_holds
 
 pytestmark = pytest.mark.all_rules
@@ -334,6 +335,72 @@ def test_a_clause_for_an_error_of_a_library_that_nothing_raises_withholds_the_pa
     assert text.startswith(
         f"customer: nothing raises the {library}.{name} that test_broken_connections.py, line"
     )
+
+
+class ClientError(Exception):
+    """Like ``httpx.HTTPError``, it is the base of both refusals and network errors."""
+
+
+class RefusalError(ClientError): ...
+
+
+class ClientConnectError(ClientError): ...
+
+
+class RefusingShop(Shop):
+    def sell(self):
+        if pick(False, True):
+            raise RefusalError
+        return super().sell()
+
+
+class LimitedShop(Shop):
+    def sell(self):
+        if self.sold > 9:
+            raise SoldOutError
+        return super().sell()
+
+
+def retrying(errors):
+    async def buy(shop):
+        try:
+            return await shop.sell()
+        except errors:
+            await asyncio.sleep(1)
+            return await shop.sell()
+
+    return buy
+
+
+async def classifying(shop):
+    try:
+        return await shop.sell()
+    except Exception as error:
+        if isinstance(error, TransportError):
+            return await shop.sell()
+        raise
+
+
+@pytest.mark.parametrize(
+    ("buy", "fake", "expected"),
+    [
+        (retrying(TimeoutError), Shop, Outcome.UNKNOWN),
+        (retrying(SoldOutError), Shop, Outcome.UNKNOWN),
+        (retrying(SoldOutError), LimitedShop, Outcome.HOLDS),
+        (classifying, Shop, Outcome.UNKNOWN),
+        (classifying, FlakyShop, Outcome.HOLDS),
+    ],
+    ids=["no time limit", "own error", "own error of the fake", "isinstance", "isinstance of a raised error"],
+)
+def test_a_retry_that_no_error_can_reach_withholds_the_pass(buy, fake, expected):
+    nodes = Nodes(lambda: {"customer": client(buy, shop="shop"), "shop": service(fake)})
+    assert check(nodes, sold_once, losses=1).verdicts[0].outcome is expected
+
+
+def test_a_refusal_does_not_stand_for_the_network_errors_of_its_base_class(monkeypatch):
+    monkeypatch.setattr("everyway.code.library_errors.owner_of_class", lambda _: Owner.LIBRARY)
+    assert outcome(ClientError, RefusingShop)[0] is Outcome.UNKNOWN
+    assert outcome(RefusalError, RefusingShop) == (Outcome.HOLDS, [])
 
 
 def test_a_model_may_declare_that_an_error_is_never_raised():

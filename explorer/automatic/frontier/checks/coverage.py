@@ -132,7 +132,7 @@ def measure_coverage(
     premises = [name for name, count in statistics.premises.items() if count]
     if not isinstance(system, System):
         return Coverage((), (), (), (), (), premises, findings, code_findings)
-    premises += [one.text for node in system.start.values() for one in node._refuted_findings()]
+    premises += [one.text for node in system.start.values() for one in node._refuted_findings(system.start)]
     envelopes: set[Envelope] = {one for world in system.initial() for one in world.in_flight()}
     envelopes.update(one for action in actions if isinstance(action, Action) for one in action.sent)
     struck = {kind for kind, budget in system.faults if budget}
