@@ -217,12 +217,13 @@ def _used_parts(system: TransitionSystem, statistics: Statistics) -> set[Part]:
             getattr(type(system), name) for name in action_names(type(system)) if spaced(name) in happened
         )
     if isinstance(system, System):
-        steps: list[Any] = [*statistics.action_counts, *statistics.started_timers]
+        ended = [one for one in statistics.action_counts if not one.paused]
+        steps: list[Any] = [*ended, *statistics.started_timers]
         parts.update(getattr(type(system.start[one.node]), one.handler, None) for one in steps if one.node)
         parts.update(base for kind in statistics.sent for base in kind.__mro__)
         parts.update(
             _Handling(one.message)
-            for one in statistics.action_counts
+            for one in ended
             if one.kind is Kind.DELIVERY and one.handler and one.message
         )
     return parts

@@ -255,7 +255,7 @@ class Lamp(Shared):
 
 def test_an_action_without_its_decorator_is_named(tmp_path):
     (tmp_path / "lamp.py").write_text(LAMP)
-    with pytest.warns(NoticeWarning, match=r"line 11: brighten builds a step, but never runs.*@action"):
+    with pytest.raises(AssertionError, match=r"(?s)line 11: brighten builds a step, but never runs.*@action"):
         assert_holds(load_module(tmp_path / "lamp.py").Lamp())
 
 

@@ -170,6 +170,7 @@ class Impatient(Standby):
 
 class Design(Failover):
     assumes = (assume(premature=0, restarts=0), assume({promises}losses=0, suspicions=0))
+    may_be_unused = ("give_up",)
 
     def nodes(self):
         return {{"A": Primary(), "B": Impatient()}}

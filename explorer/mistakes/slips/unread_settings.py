@@ -16,13 +16,11 @@ from everyway.language.transition_system import TransitionSystem
 
 from .misspellings import misspelt_attributes
 
-_PASS_FAULTS = (
-    "Give fault budgets to the check, as in --losses 1, or limit them with assumes = (assume(...),)"
-)
+_PASS_FAULTS = "Delete it. Give fault budgets to the check, as in --losses 1, or limit them with assumes = (assume(...),)"
 _ADVICE: dict[type, str] = {
     Faults: _PASS_FAULTS,
     Budget: _PASS_FAULTS,
-    Limits: "Give limits to the check, as in --max-states or limits=",
+    Limits: "Delete it. Give limits to the check, as in --max-states or limits=",
     Timing: "A protocol declares its time bounds as timing = Timing(...)",
     Network: "A protocol declares its networks as network or links",
     Timeouts: "A protocol declares when timeouts fire as timeouts",
@@ -35,10 +33,12 @@ _ADVICE_BY_NAME = {
     **dict.fromkeys(("faults", *FAULTS), _PASS_FAULTS),
     "limits": _ADVICE[Limits],
     "can_fail": (
-        "Set can_fail = False in the class of each node that no fault may strike. Faults of that node and of its "
+        "Move can_fail = False to the class of each node that no fault may strike. Faults of that node and of its "
         "messages are then not checked"
     ),
-    "can_crash": "Set can_crash = False in the class of each node that never crashes. Its crashes are then not checked",
+    "can_crash": (
+        "Move can_crash = False to the class of each node that never crashes. Its crashes are then not checked"
+    ),
 }
 """The same for attributes of a protocol whose value does not show that they are settings, such as properties."""
 _READ_OF_PROTOCOLS = ("fairness", "network", "links", "timeouts", "assumes")

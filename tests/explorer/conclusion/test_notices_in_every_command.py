@@ -120,6 +120,7 @@ TESTED_ELSEWHERE = {
     "crashes-not-tried": "only the automatic search adds crashes by itself",
     "tuple-of-steps": "it needs a step that sends without a change: designs/test_withheld_passes.py",
     "retries-excluded": "only the automatic search chooses a bound",
+    "source-differs": "it needs a file that changes after its import: designs/test_finding_kinds.py",
     "bound-lowered": "only the automatic search chooses a bound",
     "check-failed": "only the automatic search goes on after an error",
 }
