@@ -140,7 +140,8 @@ class DeferringBank(SimpleBank):
 class IgnoringBank(SimpleBank):
     @on(Recharge)
     def take_again(self):
-        return None
+        if self.taken > 9:
+            return self.become(taken=self.taken + 1)
 
 
 class BankWithUnusedSum(SimpleBank):
