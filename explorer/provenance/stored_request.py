@@ -6,12 +6,13 @@ from typing import Any
 
 import attrs
 
+from everyway.language.faults import names_a_budget
 from everyway.support.catalogue import library_name
 
 LAST_REVISION_TO_TRANSLATE = 15
 """The revision of release 0.17."""
-LAST_REVISION_WITHOUT_PAUSES = 16
-"""The revision of release 0.18, in which ``--pauses`` could only set a parameter of the model."""
+REVISION_OF_0_18 = 16
+"""Up to this revision, ``--pauses`` could only set a parameter, and a single check without a budget tried no faults."""
 _REMOVED_ENGINES = ("plain", "tables")
 _REMOVED_LIBRARY_PARAMETERS = ("inquiries", "retries")
 _OPTIONS_THAT_SET_PARAMETERS = (
@@ -41,6 +42,8 @@ class StoredRequest:
     parameters: Collection[str]
     """The names of the model's parameters."""
     revision: int
+    is_check_of_protocol: bool = False
+    """Whether the search is a single check of a model that takes fault budgets."""
 
     @classmethod
     def read(cls, stored: Mapping[str, Any]) -> StoredRequest:
@@ -53,14 +56,23 @@ class StoredRequest:
             request.get("spill") or "",
             model.get("parameters", ()) if isinstance(model, dict) else (),
             stored.get("provenance", {}).get("revision", 1),
+            bool(stored.get("system", {}).get("bounds")),
         )
 
 
 def current_words(request: StoredRequest) -> list[str]:
     """Return the arguments of ``everyway check`` that mean today what the stored ones meant when they were stored."""
+    words = _with_current_options(request)
+    has_budget = names_a_budget(word.partition("=")[0][2:] for word in words if word.startswith("--"))
+    if words and request.is_check_of_protocol and request.revision <= REVISION_OF_0_18 and not has_budget:
+        words += ["--crashes", "0"]
+    return words
+
+
+def _with_current_options(request: StoredRequest) -> list[str]:
     named = {word.partition("=")[0] for option, word in pairwise(request.words) if option == "--param"}
     own = {*request.parameters} - named
-    yielded = ["pauses"] if request.revision <= LAST_REVISION_WITHOUT_PAUSES and "pauses" in own else []
+    yielded = ["pauses"] if request.revision <= REVISION_OF_0_18 and "pauses" in own else []
     if request.revision > LAST_REVISION_TO_TRANSLATE:
         return _translate(request.words, (), yielded) if yielded else list(request.words)
     removed = ["threads"]

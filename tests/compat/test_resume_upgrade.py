@@ -16,7 +16,7 @@ from everyway.explorer import Check
 from everyway.explorer.automatic.frontier.results.progress import stop_after
 from everyway.explorer.automatic.frontier.space.axes import axes_of
 from everyway.explorer.automatic.frontier.storage.check_key import CheckKey
-from everyway.explorer.automatic.frontier.storage.journal import Journal, check_to_resume
+from everyway.explorer.automatic.frontier.storage.journal import Journal, check_to_resume, requested
 from everyway.explorer.engines.tables.checkpoints import checkpoint
 from everyway.explorer.engines.tables.states import MemoryStore
 from everyway.explorer.provenance import provenance
@@ -397,6 +397,23 @@ def test_only_the_words_of_earlier_releases_are_translated(stored_words, paramet
     request = StoredRequest(stored_words.split(), ".", "", parameters, revision=15)
     assert current_words(request) == words.split()
     assert current_words(evolve(request, revision=16)) == stored_words.split()
+
+
+@pytest.mark.parametrize(
+    ("name", "added"),
+    [
+        ("0.2/symmetric", ["--crashes", "0"]),
+        ("0.18/counters", ["--crashes", "0"]),
+        ("0.18/2pc", []),
+        ("0.18/shared", []),
+        ("0.18/counters-climb", []),
+        ("0.19/counters", []),
+    ],
+)
+def test_a_check_of_a_protocol_without_a_budget_meant_no_faults_up_to_release_0_18(stored, name, added):
+    folder = Path(stored(name))
+    request = requested(folder) or checkpoint.stored_request(folder)
+    assert current_words(request) == [*request.words, *added]
 
 
 # Future upgrades.
