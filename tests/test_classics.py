@@ -38,7 +38,7 @@ def test_leader_and_workers():
 
 
 def test_split_brain():
-    assert_violated(split_brain.Textbook(), "smaller stops")
+    assert_violated(split_brain.Textbook(), "smaller stops", crashes=0)
 
 
 def test_clusters():
@@ -54,7 +54,7 @@ def test_cap():
 
 def test_base():
     assert_holds(base_store.BaseStore(replicas=2), ["soft state", "eventual"], losses=1)
-    assert_violated(base_store.Textbook(replicas=2), "eventual")
+    assert_violated(base_store.Textbook(replicas=2), "eventual", crashes=0)
 
 
 def test_two_phase_commit():
@@ -88,10 +88,10 @@ def test_local_message_table():
 
 
 def test_paxos():
-    assert_violated(paxos.Textbook(learners=0), "a value is chosen")
-    assert_violated(paxos.IgnoreHighest(learners=0), "agreement")
+    assert_violated(paxos.Textbook(learners=0), "a value is chosen", crashes=0)
+    assert_violated(paxos.IgnoreHighest(learners=0), "agreement", crashes=0)
     assert_holds(paxos.Paxos(learners=0), ["agreement", paxos.a_chosen_value_is_adopted], crashes=0)
-    assert_violated("duel", "something is accepted")
+    assert_violated("duel", "something is accepted", crashes=0)
 
 
 def test_raft():

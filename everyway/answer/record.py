@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import evolve, field, frozen
 
@@ -18,9 +18,6 @@ from everyway.explorer.mistakes.vacuity import assumptions, notices
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.support.printable import printable
 lazy from everyway.explorer.engines.distance import ViolationDistances
-
-if TYPE_CHECKING:
-    from everyway.explorer.automatic.frontier.frontier import Frontier
 
 MAX_STAGE_SECONDS = 60.0
 """Ends a stage of an explanation if the model is far slower than usual, or never returns."""
@@ -62,8 +59,6 @@ class CheckRecord:
     """When the check began, by ``time.monotonic()``."""
     is_trial: bool = field(default=False, kw_only=True)
     """Whether the check has chosen its own bound, because of ``growth``, and has found a failure within it."""
-    under_single_faults: Frontier | None = field(default=None, kw_only=True, eq=False, repr=False)
-    """If an assertion or a command has named no fault budget: the search of single faults that its verdicts include."""
     _created: float = field(factory=time.monotonic, init=False, eq=False, repr=False)
     cases: dict[int, Any] = field(factory=dict, init=False, eq=False, repr=False)
     """The cache of ``case_in``, by the identity of the verdict."""

@@ -57,8 +57,6 @@ class UnreachedCode:
 
 def unreached_in_check(report: CheckRecord) -> UnreachedCode:
     """Return the code that never ran in a complete check without a violation."""
-    if report.under_single_faults is not None:
-        return unreached_in_frontier(report.under_single_faults)
     if not report.is_complete or report.outcome is Outcome.VIOLATED or not _is_users(report.check):
         return UnreachedCode()
     return _measure(report.check, report.statistics, report.check.properties)

@@ -16,7 +16,7 @@ from designs.projects import module_name, save_project
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
-from everyway.testing import CounterexampleFound, assert_holds, assert_survives
+from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
 
 PRELOADED = [
     "psutil",
@@ -104,15 +104,23 @@ def check_automatically(processes, project, *switches):
     return _run("check", _model(project), *_promise_options(project), *options)
 
 
-def call_assertion(assertion, project):
+def call_assertion(assertion, project, *, has_budget=True):
     try:
-        assertion(_model(project), _promises(project), **project.faults)
+        assertion(_model(project), _promises(project), **(project.faults if has_budget else {}))
     except CounterexampleFound as failure:
         is_violation = any(word in str(failure) for word in (" violated", " is broken ", " is not possible"))
         headline = str(failure).splitlines()[0].removesuffix("left undecided")  # a reason of consensus
         is_undecided = "undecided" in headline or not is_violation
         return "undecided" if is_undecided else "violated", str(failure)
     return "holds", ""
+
+
+def expect_violation(project):
+    try:
+        assert_violated(_model(project), _promises(project))
+    except AssertionError as failure:
+        return "not violated", str(failure)
+    return "violated", ""
 
 
 def prove(project):
@@ -166,6 +174,11 @@ ROUTES = {
     "resume": resume,
     "as_test": run_written_test,
 }
+ROUTES_WITHOUT_BUDGET = {
+    "without_budget": check_without_budget,
+    "holds_without_budget": partial(call_assertion, assert_holds, has_budget=False),
+    "violated_without_budget": expect_violation,
+}
 PYTHON_ROUTES = ("assert_holds", "assert_survives")
 SAFETY_ROUTES = ("prove", "symbolic")
 
@@ -179,7 +192,7 @@ def ask(project, route, times=1, options=()):
     if route in PYTHON_ROUTES:
         sys.path.insert(0, str(project.folder))
     warnings.simplefilter("ignore")
-    routes = ROUTES | {"without_budget": check_without_budget}
+    routes = ROUTES | ROUTES_WITHOUT_BUDGET
     return [routes[route](project, *options) for _ in range(times)]
 
 

@@ -45,7 +45,7 @@ from everyway.explorer.engines.tables.symmetry import symmetry
 from everyway.explorer.mistakes.purity import Purity
 from everyway.language.finding_kinds import KINDS
 from everyway.language.semantics.timeouts import retry_cycles
-from everyway.testing import assert_holds, assert_survives, load_module
+from everyway.testing import assert_survives, load_module
 
 
 class Row(NamedTuple):
@@ -313,10 +313,6 @@ ROWS = {
         partial(check, DoubleCharge(bugs.Shop(), bugs.SimpleBank())),
         "the function check() tries only the faults that are named, and its result says so",
         with_shop(bugs.Shop(), duplicates=1),
-    ),
-    "single-faults": Row(
-        partial(assert_holds, withheld.Payment()),
-        "the assertion names no budget, and the manual defines its faults",
     ),
     "faults-restricted": Row(
         partial(automatic, withheld.ForgetfulPayment(), crashes=at_most(1, "bank")),

@@ -146,9 +146,9 @@ def test_the_function_check_tries_only_the_faults_that_are_named():
 @pytest.mark.parametrize("option", ["--max-seconds=600", "--max-states=1M", "--search=dfs"])
 def test_a_search_option_does_not_turn_the_faults_off(option):
     code, output = command(OneCharge, option)
-    assert (code, "violated (safe) with duplicates ≤ 1" in output) == (1, True)
+    assert (code, "Faults survived" in output) == (1, True)
     code, output = command(OneChargeOverTcp, option)
-    assert (code, "holds with any 1 fault that is not assumed away" in output) == (0, True)
+    assert (code, "Faults survived" in output) == (0, True)
     assert command(OneCharge, option, "--crashes=0")[0] == 0
 
 

@@ -26,7 +26,8 @@ NO_OTHER_FAULTS = assume(losses=0, duplicates=0, crashes=0, partitions=0)
         ({"assumes": (NO_OTHER_FAULTS, assume(pauses=0))}, False),
         ({"assumes": (NO_OTHER_FAULTS, assume(pauses=1))}, True),
         ({"assumes": (NO_OTHER_FAULTS, assume("no deadlock", pauses=0))}, True),
-        ({"timing": Timing(lasting={"pauses": "2s"})}, False),
+        ({"timing": Timing(lasting={"pauses": "2s"}), "assumes": (NO_OTHER_FAULTS, assume(pauses=1))}, False),
+        ({"timing": Timing(lasting={"pauses": "2s"})}, True),  # by two pauses
         ({"timing": Timing(lasting={"pauses": "3s"})}, True),
     ],
 )

@@ -87,7 +87,7 @@ def test_no_route_passes_a_function_that_differs_from_its_file(tmp_path):
     path.write_text(MODEL.replace("<= 3", "<= 4"))
     assert climb(model, max_work=0.1, workers=1).outcome.value == "unknown"
     with pytest.raises(AssertionError, match="__pycache__"):
-        assert_holds(model)
+        assert_holds(model, crashes=0)
 
 
 def test_a_mutant_does_not_count_as_stale_code(tmp_path):

@@ -37,10 +37,9 @@ def turn_off_rules_for_whole_designs(monkeypatch):
 
 
 def try_only_named_faults(monkeypatch):
-    """Make an assertion or a command without a budget mean "no faults", whatever the kind of its model."""
-    monkeypatch.setattr("everyway.api.omitted_faults.with_single_faults", lambda report, *_, **__: report)
-    monkeypatch.setattr("everyway.api.omitted_faults.checks_with_one_fault", lambda *_: ())
-    monkeypatch.setattr("everyway.testing._names_a_budget", lambda _: True)
+    """Make an assertion, or a command with a search option, mean "no faults" if it names no budget."""
+    monkeypatch.setattr("everyway.api.route.Route.ends_with", lambda *_: True)
+    monkeypatch.setattr("everyway.testing.names_a_budget", lambda _: True)
 
 
 def only_sample_two_copies(monkeypatch):
