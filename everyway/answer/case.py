@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 from attrs import evolve
 
 from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict
-from everyway.explorer.control.check_limits import CheckLimits
+from everyway.explorer.control.check_limits import CheckLimits, limiting_cpu
 from everyway.explorer.control.deadline import ending_early_at, try_until
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.language import System
 
 from .record import CheckRecord
-lazy from .follow_up import further_limits
+lazy from .follow_up import MAX_STAGE_CPU_SECONDS, further_limits
 
 if TYPE_CHECKING:
     from everyway.counterexamples.explaining.explanation import Explanation
@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from everyway.explorer.automatic.frontier.frontier import Break
 
 MustAbort = Callable[[], bool] | None
+EXPLANATION_STAGES = 3
+"""Continuing the search past a violation, computing distances, and running further checks."""
 
 
 class Case:
@@ -86,7 +88,8 @@ class Case:
 
             search = partial(with_remedies, trace, check, verdict)
             deadline = time.monotonic() + self.record.patience
-            self._trace = try_until(deadline, search, must_abort) or evolve(trace, remedies=())
+            remedied = try_until(deadline, search, must_abort, cpu_seconds=MAX_STAGE_CPU_SECONDS)
+            self._trace = remedied or evolve(trace, remedies=())
         return self._trace
 
     @property
@@ -115,7 +118,10 @@ class Case:
             seconds /= max(len(runs), 1)  # the counterexamples share what is left
         limits = further_limits(record.check, record.statistics.states, seconds)
         trace = self.trace
-        with CheckLimits(limits.max_memory).applied():
+        with (
+            CheckLimits(limits.max_memory).applied(),
+            limiting_cpu(EXPLANATION_STAGES * MAX_STAGE_CPU_SECONDS),
+        ):
             return explain(record.check, self.verdict, trace, record.dangers, limits)
 
     def _replay(self) -> Trace:

@@ -8,6 +8,7 @@ from attrs import evolve
 from everyway.explorer import Check, Limits
 from everyway.explorer.conclusion.rules import Conclusion
 from everyway.explorer.conclusion.single_check import search_and_conclude
+from everyway.explorer.control.check_limits import limiting_cpu
 from everyway.explorer.decide import AuditExtent, Decision, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine, stopping_at_work
 from everyway.explorer.portfolio import PORTFOLIO
@@ -23,6 +24,8 @@ MIN_WORK, STATES_PER_WORK = 2.0, 100_000
 """For the engines that count work and not states: the least ``Allowance.max_work``, and its rate."""
 SLOW_STATES_FACTOR = 2
 """Any engine stops at this multiple of that work. With a counter, each state may need new calls of the model."""
+MAX_STAGE_CPU_SECONDS = 60.0
+"""The safety limit of a further search, and of each stage of an explanation."""
 
 
 @contextmanager
@@ -54,7 +57,8 @@ def decide_further(
     limited = evolve(check, limits=limits, spill=None)
     reason_to_stop = stopping_at_work(SLOW_STATES_FACTOR * work)
     allowance = Allowance(max_work=work, reason_to_stop=reason_to_stop, is_one_of_many=True)
-    return decide(limited, engine, allowance, audit_extent=AuditExtent.SMALL)
+    with limiting_cpu(MAX_STAGE_CPU_SECONDS):
+        return decide(limited, engine, allowance, audit_extent=AuditExtent.SMALL)
 
 
 def decide_unaudited(check: Check, allowance: Allowance) -> Decision[Explored]:

@@ -20,7 +20,7 @@ from everyway.support.printable import printable
 lazy from everyway.explorer.engines.distance import ViolationDistances
 
 MAX_STAGE_SECONDS = 60.0
-"""Ends a stage of an explanation if the model is far slower than usual, or never returns."""
+"""The longest time for a stage of an explanation, if the check has a time limit."""
 INTERRUPTED_STAGE_SECONDS = 2.0
 """After Ctrl-C the user expects a quick exit."""
 MIN_STAGE_SHARE, MIN_STAGE_SECONDS = 0.015, 0.15
@@ -143,15 +143,16 @@ class CheckRecord:
 
     @property
     def patience(self) -> float:
-        """The time limit of each stage of an explanation, in seconds. Normally its limit on counted work comes first.
+        """The wall-clock limit of each stage of an explanation; infinite without a time limit or an interrupt.
 
         There are up to three stages: continuing the search past a violation, computing distances, and running further
         checks. Under a time limit they share the remaining time, but each gets a small minimum.
         """
         spent, limit = self.statistics.seconds, self.check.limits.max_seconds
-        usual = INTERRUPTED_STAGE_SECONDS if self.stopped_by == StopReason.INTERRUPT else MAX_STAGE_SECONDS
+        is_interrupted = self.stopped_by == StopReason.INTERRUPT
+        usual = INTERRUPTED_STAGE_SECONDS if is_interrupted else MAX_STAGE_SECONDS
         if limit is None:
-            return usual
+            return usual if is_interrupted else math.inf
         left = limit - max(spent, self._created - self.began)  # deciding properties takes time too
         if self.search is not None:
             left -= self.search.time_limit.reserved

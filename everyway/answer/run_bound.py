@@ -1,14 +1,16 @@
 """The bound within which a check finds a run again, and ends on a fixed design."""
 
+import math
+
 from everyway.explorer import Check, Verdict
-from everyway.explorer.growth.probe import MAX_SECONDS, probe_growth
+from everyway.explorer.growth.probe import probe_growth
 from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.transition_system import has_parts
 
 
 def bounded_around(
-    check: Check, run: Verdict, bound: Bound = NO_BOUND, max_seconds: float = MAX_SECONDS
+    check: Check, run: Verdict, bound: Bound = NO_BOUND, max_seconds: float = math.inf
 ) -> Check:
     """Return a check that finds a run again, within ``bound`` and a bound on whatever else grows."""
     if not has_parts(check.system):

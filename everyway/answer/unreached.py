@@ -25,8 +25,10 @@ if TYPE_CHECKING:
     from everyway.explorer.automatic.frontier.frontier import Frontier
 
 MAX_LINES = 8
-MAX_STATES, MAX_SECONDS = 20_000, 3.0
-"""The limits of the checks that measure the coverage for an automatic search: states in each, seconds in all."""
+MAX_STATES, MAX_WORK = 20_000, 3.0
+"""The limits of the checks that measure the coverage for an automatic search: states in each, work in all."""
+OVERTIME_SECONDS = 3.0
+"""If the user's time limit leaves less, they get this long."""
 
 
 @frozen
@@ -70,15 +72,17 @@ def unreached_in_frontier(frontier: Frontier) -> UnreachedCode:
         return UnreachedCode()  # repeating the checks would exceed the limit
     if frontier.undecided_reasons or frontier.outcome is Outcome.UNKNOWN:
         return UnreachedCode()  # a step may run in the states that were not searched
-    deadline = time.monotonic() + MAX_SECONDS
+    limits, work = _limits_after(frontier.deadline), 0.0
     common: UnreachedCode | None = None
-    with skipping_unfit_checks():
+    with skipping_unfit_checks(), limits.applied():
         for system in _with_single_faults(frontier):
             check = evolve(frontier.check, system=system, properties=(), stop_when_decided=False)
-            seconds = max(0.0, deadline - time.monotonic())
-            search = decide_further(check, Limits(max_states=MAX_STATES, max_seconds=seconds)).search
+            if work > MAX_WORK:
+                return UnreachedCode()
+            search = decide_further(check, limits.restrict(Limits(max_states=MAX_STATES))).search
             if not search.is_complete:
                 return UnreachedCode()
+            work += search.statistics.work
             promises = frontier.check.properties if common is None or common.conditions else ()
             code = _measure(check, search.statistics, promises)
             common = code if common is None else common.shared_with(code)
@@ -107,8 +111,14 @@ def describe_unreached_conditions(result: CheckRecord | Frontier, system: Transi
 
     assert isinstance(system, System | Shared)
     states = result.statistics.states if isinstance(result, CheckRecord) else 0
-    with ending_early_at(CheckLimits.of(Limits(max_seconds=MAX_SECONDS), time.monotonic())):
+    deadline = result.drawing_deadline if isinstance(result, CheckRecord) else result.deadline
+    with ending_early_at(_limits_after(deadline)):
         return UnreachedCode(conditions=conditions_never_run(system, check.properties, states)).describe()
+
+
+def _limits_after(deadline: float) -> CheckLimits:
+    """Return the limits of a measurement that starts now, given the deadline of the search."""
+    return CheckLimits(deadline=max(deadline, time.monotonic() + OVERTIME_SECONDS))
 
 
 def _with_single_faults(frontier: Frontier) -> Iterator[TransitionSystem]:

@@ -17,6 +17,7 @@ from attrs import frozen
 from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.explorer import Check, Limits, Outcome
+from everyway.explorer.control.check_limits import limiting_cpu
 from everyway.language import UsageError, did_you_mean
 lazy from everyway.explorer.resolvers.targets import find_target
 
@@ -35,7 +36,7 @@ ORDER = (
     "raft-commit",
 )
 """All exercises, the easier ones first."""
-LIMITS = Limits(max_states=50_000, max_seconds=20)
+LIMITS, MAX_CPU_SECONDS = Limits(max_states=50_000), 20.0
 """Far more than a solution needs. A model that reaches these limits probably has unbounded state."""
 GAP = "# your turn"
 _ANSWER_KEY_MARKER = "\n\n# For the judge."
@@ -143,9 +144,9 @@ def judge(asked: Exercise, path: Path) -> Grade:
             f"line '{GAP}'. For a fresh copy, move the file away and run `everyway exercises {asked.name}`."
         )
     kind: Any = find_target(str(path))
-    return Grade(
-        asked, run(Check.of(kind(), faults=faults(dict(asked.faults)), limits=LIMITS, stop_when_decided=True))
-    )
+    with limiting_cpu(MAX_CPU_SECONDS):
+        check = Check.of(kind(), faults=faults(dict(asked.faults)), limits=LIMITS, stop_when_decided=True)
+        return Grade(asked, run(check))
 
 
 def _changed(given: str, path: Path) -> Iterator[str]:

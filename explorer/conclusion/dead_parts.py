@@ -6,7 +6,6 @@ they miss can be listed in ``may_be_unused``.
 """
 
 import ast
-import time
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
@@ -251,7 +250,7 @@ class _UseSearch:
         return not self._must_stop()
 
     def _must_stop(self) -> bool:
-        return is_interrupted() or time.monotonic() >= current_limits().deadline
+        return is_interrupted() or current_limits().is_time_up()
 
     def _relatives(self) -> Iterator[Check]:
         model = model_of(self._check.system)

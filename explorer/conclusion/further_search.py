@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.check_limits import current_limits
 from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditExtent, Decision, decide
@@ -19,6 +20,8 @@ WORK_AFTER_VIOLATION = 1.0
 """Replaces ``MIN_WORK`` if the first search has found a violation."""
 MAX_STATES_WITH_VIOLATION = 10_000
 """A search of this size ends as soon as it has a counterexample."""
+CUT_SHORT = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY)
+"""The limits that depend on the machine. A probe that one of them ends might have withheld a pass, so it does."""
 
 
 class FurtherSearches:
@@ -63,7 +66,12 @@ class FurtherSearches:
 def search_briefly(check: Check, max_work: float) -> Decision[Explored]:
     """Search a check whose passes are not reported."""
     allowance = Allowance(max_work, reason_to_stop=stopping_at_work(max_work), is_one_of_many=True)
-    return decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.NONE)
+    return decide(in_time(check), PORTFOLIO, allowance, audit_extent=AuditExtent.NONE)
+
+
+def in_time(check: Check) -> Check:
+    """Return a check that starts now and ends by the deadline of the running one."""
+    return evolve(check, limits=current_limits().restrict(check.limits))
 
 
 def _unaudited(verdicts: Iterable[Verdict]) -> list[Verdict]:

@@ -16,8 +16,11 @@ from everyway.language.semantics.bound import NO_BOUND
 from everyway.language.transition_system import with_bound
 from everyway.support.errors import ModelError
 
+from .further_search import CUT_SHORT, in_time
+
 TIMED_WORK, UNTIMED_WORK = 1.0, 0.2
 """The limits of the search, in units of about a second."""
+UNFINISHED = "no time or memory was left to search beyond the bound"
 
 
 def passes_broken_beyond(check: Check) -> Iterator[Verdict]:
@@ -32,7 +35,11 @@ def passes_broken_beyond(check: Check) -> Iterator[Verdict]:
     unbounded = evolve(check, system=with_bound(check.system, NO_BOUND), properties=promises)
     unbounded = evolve(unbounded, search="bfs", spill=None, stop_when_decided=True)
     try:
-        verdicts = decide(unbounded, PORTFOLIO, allowance, audit_extent=AuditExtent.NONE).verdicts
+        decision = decide(in_time(unbounded), PORTFOLIO, allowance, audit_extent=AuditExtent.NONE)
+        verdicts = decision.verdicts
+        if decision.search.stopped_by in CUT_SHORT:
+            undecided = [one.property for one in verdicts if one.outcome is Outcome.UNKNOWN]
+            yield from (Verdict(prop, Outcome.UNKNOWN, why=UNFINISHED) for prop in undecided)
         runs = {one.property: one.path or () for one in verdicts if one.outcome is Outcome.VIOLATED}
     except (
         ModelError

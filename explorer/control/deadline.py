@@ -13,14 +13,17 @@ from contextlib import contextmanager
 from everyway.support.address_space import address_limit, raising_memory_errors
 from everyway.support.early_end import ending_early_if
 
-from .check_limits import CheckLimits, current_limits
+from .check_limits import CheckLimits, current_limits, limiting_cpu
 from .interrupts import is_cancelled, is_interrupted
 from .memory import MEASURE_SECONDS, MemoryOverrun, in_use, is_address_space_used_up
+from .stuck_calls import CallSampler
 from .watchdog import Interruption, Watchdog
 
 POLL_SECONDS = 0.05
 REPEAT_SECONDS = 0.3
 """Interval between aborts, in case the code catches one. It also leaves time for ``finally`` blocks."""
+SAFETY_GRACE_SECONDS = 1.0
+"""Work is aborted this long after a safety limit, in the time that it counts. A search first ends by itself."""
 ABORT_AT_MEMORY = 1.1
 """A task is aborted when its process uses this multiple of the memory limit."""
 OUTPUT_CPU_SECONDS = 0.5
@@ -36,22 +39,36 @@ class AbortedError(Exception):
     """The work was aborted, or not started, because its deadline had passed."""
 
 
-def run_until[T](deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None) -> T:
+def run_until[T](
+    deadline: float,
+    work: Callable[[], T],
+    must_abort: Callable[[], bool] | None = None,
+    *,
+    ends_endless_calls: bool = False,
+) -> T:
     """Call ``work`` in this thread and return its result.
 
-    A blocking call into C is aborted only when it returns.
+    The safety limit of the running check applies too. Except in a worker, a blocking call into C is aborted only when
+    it returns.
 
     Args:
         deadline: a value of ``time.monotonic()``, or infinity.
         work: the function to call.
         must_abort: polled from another thread; the work is also aborted if it returns true.
+        ends_endless_calls: whether to abort a call of the model that does not return, even without a safety limit.
 
     Raises ``AbortedError`` if the work did not finish in time, and ``MemoryError`` if it has exceeded the memory limit
     of the running check, or nearly reached a limit such as ``ulimit -v``.
     """
     is_capped = address_limit() is not None
-    max_memory = current_limits().max_memory
-    if deadline == math.inf and must_abort is None and max_memory is None and not is_capped:
+    max_memory, _, cpu_deadline = current_limits()
+    samples_calls = ends_endless_calls or cpu_deadline < math.inf
+    if (
+        deadline == math.inf
+        and must_abort is None
+        and max_memory is None
+        and not (is_capped or samples_calls)
+    ):
         return work()
     raise_deferred()
     if time.monotonic() >= deadline or (must_abort is not None and must_abort()):
@@ -63,6 +80,13 @@ def run_until[T](deadline: float, work: Callable[[], T], must_abort: Callable[[]
     thread, aborted_at = threading.get_ident(), -math.inf
     reason: type[Exception] = AbortedError
     overrun = MemoryOverrun(max_memory)
+    interval = MEASURE_SECONDS if is_capped else POLL_SECONDS
+    sampler = CallSampler(interval)
+
+    def is_too_slow(now: float) -> bool:
+        sampler.sample(watchdog.frames(thread), now)
+        is_late = time.process_time() > cpu_deadline + SAFETY_GRACE_SECONDS
+        return is_late or sampler.is_endless(SAFETY_GRACE_SECONDS)
 
     def poll() -> bool:
         nonlocal aborted_at, reason
@@ -70,7 +94,7 @@ def run_until[T](deadline: float, work: Callable[[], T], must_abort: Callable[[]
         if (is_capped and is_address_space_used_up()) or overrun.has_occurred():
             reason = MemoryError
         is_due = reason is MemoryError or now >= deadline or (must_abort is not None and must_abort())
-        if is_due and now >= aborted_at + REPEAT_SECONDS:
+        if (is_due or (samples_calls and is_too_slow(now))) and now >= aborted_at + REPEAT_SECONDS:
             if watchdog.interrupt(thread, Abort):
                 aborted_at = time.monotonic()
                 _deferred.pop(thread, None)
@@ -78,7 +102,7 @@ def run_until[T](deadline: float, work: Callable[[], T], must_abort: Callable[[]
                 _deferred[thread] = Abort, watchdog
         return True
 
-    watchdog = Watchdog("deadline", MEASURE_SECONDS if is_capped else POLL_SECONDS, poll)
+    watchdog = Watchdog("deadline", interval, poll)
     try:
         try:
             watchdog.start()
@@ -112,12 +136,12 @@ def last_chance() -> Callable[[], bool]:
 def end_of_check() -> Callable[[], bool]:
     """Return the condition under which auxiliary work that begins now is aborted.
 
-    That is after an interrupt or the deadline of the running check. Short work still finishes, so that partial results
+    That is after an interrupt or a deadline of the running check. Short work still finishes, so that partial results
     are shrunk and explained.
     """
-    deadline = current_limits().deadline
+    limits = current_limits()
     has_had_its_time = last_chance()
-    return lambda: (is_interrupted() or time.monotonic() >= deadline) and has_had_its_time()
+    return lambda: (is_interrupted() or limits.is_time_up()) and has_had_its_time()
 
 
 @contextmanager
@@ -143,11 +167,19 @@ def abort_condition(max_memory: int | None) -> Callable[[], bool]:
 
 
 def try_until[T](
-    deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None
+    deadline: float,
+    work: Callable[[], T],
+    must_abort: Callable[[], bool] | None = None,
+    *,
+    cpu_seconds: float = math.inf,
 ) -> T | None:
-    """Like ``run_until``, but return None if time or memory ran out. ``must_abort`` defaults to ``end_of_check``."""
+    """Like ``run_until``, but return None if time or memory ran out, or if a call of the model did not return.
+
+    ``must_abort`` defaults to ``end_of_check``. ``cpu_seconds`` is a safety limit for this work.
+    """
     try:
-        return run_until(deadline, work, must_abort or end_of_check())
+        with limiting_cpu(cpu_seconds):
+            return run_until(deadline, work, must_abort or end_of_check(), ends_endless_calls=True)
     except AbortedError, MemoryError:
         return None
 

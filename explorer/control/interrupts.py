@@ -160,7 +160,14 @@ def become_worker(is_task_cancelled: Callable[[], bool]) -> None:
     global _signals, _is_cancelled
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    signal.signal(signal.SIGURG, lambda *_: None)  # see ``wake_worker``
     _signals, _is_cancelled = _NOT_RECORDING, is_task_cancelled
+
+
+def wake_worker(thread: int) -> None:
+    """In a worker, make a thread that is blocked in a system call run Python code, and so receive an exception."""
+    if _is_cancelled is not None and thread == threading.main_thread().ident:
+        signal.pthread_kill(thread, signal.SIGURG)
 
 
 def is_cancelled() -> bool:

@@ -3,6 +3,8 @@
 A search checks the clock itself wherever its data are consistent. But a call into the model may take arbitrarily long.
 So models are called inside ``with time_limit:``. Only within such a block may a watchdog thread interrupt the search,
 by raising ``SearchAborted`` in the model's code.
+
+Once the safety limit of the running check is reached (``check_limits.py``), the search ends as if its time were up.
 """
 
 import math
@@ -181,12 +183,13 @@ class TimeLimit:
     @contextmanager
     def _supervised(self) -> Iterator[None]:
         self._reported = time.monotonic()
-        has_limit = self._deadline < math.inf or self._check_limits.max_memory is not None
+        limits = self._check_limits
+        has_limit = min(self._deadline, limits.cpu_deadline) < math.inf or limits.max_memory is not None
         if not has_limit and self._on_progress is None and not needs_polling():
             yield
             return
         raise_deferred()
-        thread, sampler = threading.get_ident(), CallSampler()
+        thread, sampler = threading.get_ident(), CallSampler(TICK_SECONDS)
         watchdog: Watchdog = Watchdog(
             "time_limit", TICK_SECONDS, lambda: self._supervise(watchdog, sampler, thread)
         )
@@ -271,6 +274,9 @@ class TimeLimit:
             return True
         now = time.monotonic()
         stuck_call = sampler.sample(watchdog.frames(thread) if thread in self._busy else (), now)
+        if self._is_over_safety_limit(sampler):
+            self._deadline = min(self._deadline, now)
+            self._cutoff = min(self._cutoff, now + GRACE_SECONDS)
         if now > self._deadline + GRACE_SECONDS:
             if not self.reason:
                 self.reason, self.stuck_call = StopReason.MAX_SECONDS, stuck_call
@@ -288,6 +294,10 @@ class TimeLimit:
             if self.reason:
                 self._abort(watchdog)
         return True
+
+    def _is_over_safety_limit(self, sampler: CallSampler) -> bool:
+        limit = self._check_limits.cpu_deadline
+        return limit < math.inf and (time.process_time() > limit or sampler.is_endless())
 
     def _abort(self, watchdog: Watchdog) -> None:
         with self._abort_lock:

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING
 
 from everyway.support.address_space import start_thread
 
+from .interrupts import wake_worker
 from .unraisable import UnraisableFilter
 
 if TYPE_CHECKING:
@@ -111,6 +112,7 @@ class Watchdog:
         if innermost.f_lasti != position:
             return False
         set_exception(target, raised)
+        wake_worker(thread)
         self._deferred_since = None
         return True
 

@@ -75,8 +75,9 @@ class ViolationDistances:
         try:
             if verdict.property not in self._found:
                 deadline = time.monotonic() + max(self._seconds_left, 0) + ABORT_AFTER_SECONDS
+                compute = partial(self._compute_distances, verdict.property)
                 self._found[verdict.property] = run_until(
-                    deadline, partial(self._compute_distances, verdict.property), end_of_check()
+                    deadline, compute, end_of_check(), ends_endless_calls=True
                 )
             found = self._found[verdict.property]
             if found is None:
@@ -96,7 +97,8 @@ class ViolationDistances:
         found, deadline = None, time.monotonic() + self._seconds_left
         if self._seconds_left > 0 and prop.kind is not PropertyKind.POSSIBLE:
             try:
-                found = run_until(deadline, partial(self.search.distances, prop, states), end_of_check())
+                ask = partial(self.search.distances, prop, states)
+                found = run_until(deadline, ask, end_of_check(), ends_endless_calls=True)
                 self._seconds_left = deadline - time.monotonic()
             except AbortedError, MemoryError:
                 self._seconds_left = 0

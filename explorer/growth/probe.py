@@ -63,8 +63,8 @@ MAX_SUGGESTED_JUMP = 100
 """A search with room for more increases than this is unlikely to end."""
 PROBE_WORK = 0.4
 """The limit of each method for each part, in units of about a second."""
-MAX_SECONDS = 30.0
-"""Ends a probe if a handler blocks."""
+MAX_CPU_SECONDS = 30.0
+"""Ends a probe if the model is far slower than its work suggests."""
 PROBE_AFTER_WORK = (1.0, 20.0, 60.0)
 """When a running search is probed. The first probe nearly always suffices, and a finite model pays for each."""
 
@@ -348,7 +348,7 @@ def probe_growth(
     system: TransitionSystem,
     seed: int = 0,
     patience: float = 2,
-    max_seconds: float = MAX_SECONDS,
+    max_seconds: float = math.inf,
     must_abort: Callable[[], bool] | None = None,
 ) -> Growth | None:
     """Return what grows in a system, for a hint. The probe has its own instance, and no error ends the check."""
@@ -359,7 +359,7 @@ def probe_growth(
         return growth and with_room_for_jumps(growth, own)
 
     try:
-        return try_until(time.monotonic() + max_seconds, probe, must_abort)
+        return try_until(time.monotonic() + max_seconds, probe, must_abort, cpu_seconds=MAX_CPU_SECONDS)
     except Exception:  # a plain system may raise anything beyond the states that were searched
         return None
 

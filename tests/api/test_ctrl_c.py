@@ -96,8 +96,9 @@ def test_an_examination_that_is_cut_short_leaves_no_pass(monkeypatch, reason):
     assert ew.check(Retries(), NEVER_SERVED).outcome is ew.Outcome.UNKNOWN
 
 
-def test_a_strict_check_has_a_notice_if_its_probes_are_cut_short(monkeypatch):
+def test_a_probe_that_is_cut_short_withholds_the_pass(monkeypatch):
     monkeypatch.setattr(saw_nothing, "WALKS", 0)
-    check = Check.of("2pc", "agreement", strict=True, max_seconds=0)
+    check = Check.of("2pc", "agreement", max_seconds=0)
     [notice] = saw_nothing.probe_promises(check, check.properties)
     assert notice.text == "no time or memory was left to tell whether 'agreement' saw anything"
+    assert list(notice.promises) == ["agreement"]

@@ -6,6 +6,7 @@ import os
 import runpy
 import sys
 import tempfile
+import time
 import warnings
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
@@ -13,6 +14,7 @@ from pathlib import Path
 
 from designs.design import DESIGNS
 from designs.projects import module_name, save_project
+from testkit.fast_clock import fast_clock
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
@@ -183,7 +185,7 @@ PYTHON_ROUTES = ("assert_holds", "assert_survives")
 SAFETY_ROUTES = ("prove", "symbolic")
 
 
-def ask(project, route, times=1, options=()):
+def ask(project, route, times=1, options=(), clock_speed=1):
     """Return the answers of a route. This changes the folder and the import path, so it needs a process of its own."""
     os.chdir(project.folder)
     # The checkout and its tests have folders called models and invariants too.
@@ -192,11 +194,13 @@ def ask(project, route, times=1, options=()):
     if route in PYTHON_ROUTES:
         sys.path.insert(0, str(project.folder))
     warnings.simplefilter("ignore")
+    if clock_speed != 1:
+        time.monotonic = fast_clock(clock_speed)
     routes = ROUTES | ROUTES_WITHOUT_BUDGET
     return [routes[route](project, *options) for _ in range(times)]
 
 
-def answers_in_new_process(case, folder, *options, design=None):
+def answers_in_new_process(case, folder, *options, design=None, clock_speed=1):
     if "forkserver" in multiprocessing.get_all_start_methods():
         context = multiprocessing.get_context("forkserver")
         context.set_forkserver_preload(PRELOADED)
@@ -204,4 +208,4 @@ def answers_in_new_process(case, folder, *options, design=None):
         context = multiprocessing.get_context("spawn")
     project = save_project(folder, design or DESIGNS[case.design], case)
     with ProcessPoolExecutor(1, context) as pool:
-        return pool.submit(ask, project, case.route, case.times, options).result()
+        return pool.submit(ask, project, case.route, case.times, options, clock_speed).result()

@@ -24,6 +24,9 @@ from .storage.journal import Journal
 
 QUEUE_DEPTH = 6
 """How many checks are chosen ahead of the first result. It is fixed, so the choice is independent of the workers."""
+MAX_LOAD = 100
+"""A worker enforces the safety limit of its check. It is given up after this multiple of that limit in wall-clock time,
+in case it is stuck in C code, or on a machine that no longer answers."""
 
 
 class _Running(NamedTuple):
@@ -124,11 +127,14 @@ class Dispatcher:
         )
 
     def _task(self, request: Request, names: set[str]) -> Task | None:
-        seconds = self._limits.check_seconds(request.expected_work)
-        if (task := self.tasks.build(request, names, seconds)) is None:
+        if (task := self.tasks.build(request, names, self._limits.seconds_left)) is None:
             return None
-        deadline = self._workers.worker_deadline(self._limits.deadline)
-        return evolve(task, deadline=deadline, records_inputs=self.journal is not None)
+        return evolve(
+            task,
+            deadline=self._workers.worker_deadline(self._limits.deadline),
+            max_cpu_seconds=self._limits.safety.check_seconds(request.expected_work),
+            records_inputs=self.journal is not None,
+        )
 
     # Taking results.
 
@@ -136,9 +142,7 @@ class Dispatcher:
         """Wait for the oldest running check and record its result."""
         request, job, is_recalled = self._running[0]
         self.current = request.config
-        deadline = min(
-            self._limits.deadline, time.monotonic() + self._limits.check_seconds(request.expected_work)
-        )
+        deadline = min(self._limits.deadline, time.monotonic() + MAX_LOAD * job.task.max_cpu_seconds)
         try:
             result = self._workers.result(job, deadline + ABORT_AFTER_SECONDS)
         except AbortedError:

@@ -9,6 +9,9 @@ from .checks.result import CheckResult
 from .checks.work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 from .frontier import Ending
 
+MIN_OVERTIME_SECONDS, OVERTIME_SHARE = 3.0, 0.05
+"""If ``within`` leaves less, the searches that conclude a result get this much time, or this share of ``within``."""
+
 
 class ClimbLimits:
     """Counts the time and the work of one search, and says when it must end.
@@ -22,7 +25,7 @@ class ClimbLimits:
         self.within = within
         self.budget = WorkBudget(work)
         self.deadline = math.inf
-        """When the search must end, by ``time.monotonic()``."""
+        """When ``within`` ends, by ``time.monotonic()``."""
         self.stopped_by: set[str] = set()
         """The limits that ended a check: "max_seconds" and "max_memory"."""
         self.stuck_call = ""
@@ -31,7 +34,7 @@ class ClimbLimits:
         """Whether a bug has reduced the budget to ``WORK_AFTER_BUG``."""
         self.has_skipped_checks = False
         """Whether a planned check did not fit into the budget."""
-        self._safety = SafetyLimits.for_budget(work) if within == math.inf else SafetyLimits()
+        self.safety = SafetyLimits.for_budget(work) if within == math.inf else SafetyLimits()
         self._started = time.monotonic()
         self._ended = math.inf
         self._late_checks = 0
@@ -40,7 +43,7 @@ class ClimbLimits:
     def start(self) -> None:
         """Start the clock."""
         self._started = time.monotonic()
-        self.deadline = self._started + min(self.within, self._safety.seconds)
+        self.deadline = self._started + self.within
 
     def stop(self) -> None:
         """Stop the clock."""
@@ -57,13 +60,16 @@ class ClimbLimits:
         return max(0.0, self.deadline - time.monotonic())
 
     @property
+    def seconds_to_conclude(self) -> float:
+        """The wall-clock time for the probes that follow the search; infinite unless the user has set a limit."""
+        if self.stuck_call:  # they may make the same call
+            return MIN_OVERTIME_SECONDS
+        return max(self.seconds_left, MIN_OVERTIME_SECONDS, OVERTIME_SHARE * self.within)
+
+    @property
     def is_overdue(self) -> bool:
         """Whether the work that is allowed after a bug has been used."""
         return self.is_finishing and self.budget.left <= 0
-
-    def check_seconds(self, expected_work: float) -> float:
-        """Return the wall-clock limit of a check that starts now."""
-        return min(self._safety.check_seconds(expected_work), self.seconds_left)
 
     def finish_soon(self, more_work: float = 0.0) -> None:
         """Reduce the budget, because a bug has been found. ``more_work`` is left besides the usual amount."""
@@ -81,10 +87,11 @@ class ClimbLimits:
     def forced_ending(self, checks: int) -> Ending | None:
         """Return the ending if the time is up after some number of checks."""
         # One check may be unusually slow. If it is the first, or is stuck in a call, the next would be too.
-        excuses_one = self._safety.seconds < math.inf and checks > 1 and not self.stuck_call
+        has_safety_limits = self.safety.cpu_seconds < math.inf
+        excuses_one = has_safety_limits and checks > 1 and not self.stuck_call
         is_late = self._late_checks > (1 if excuses_one else 0) or time.monotonic() >= self.deadline
-        if is_late or self.budget.cpu_seconds > self._safety.cpu_seconds:
-            return Ending.MAX_SECONDS if self._safety.seconds == math.inf else Ending.SLOW_MODEL
+        if is_late or self.budget.cpu_seconds > self.safety.cpu_seconds:
+            return Ending.SLOW_MODEL if has_safety_limits else Ending.MAX_SECONDS
         return None
 
     def ending_of_plan(self) -> Ending:

@@ -1,6 +1,7 @@
 """The result of an automatic search: for each promise, the fewest faults that break it and the most it survives."""
 
 import builtins
+import math
 from collections.abc import Mapping
 from enum import StrEnum
 from typing import Any
@@ -365,6 +366,8 @@ class Frontier:
     """Whether the memory limit ended a check."""
     max_memory: int | None = field(default=None, kw_only=True, eq=False)
     """The memory limit of each process in bytes, if one was given or derived for the workers."""
+    deadline: float = field(default=math.inf, kw_only=True, eq=False, repr=False)
+    """When the time limit of the search ends, by ``time.monotonic()``; infinite if there is none."""
     is_strict: bool = False
     """Whether a notice is a failure."""
     stuck_call: str = ""

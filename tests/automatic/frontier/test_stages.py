@@ -140,6 +140,5 @@ def test_all_faults_are_tried_at_once_although_fewer_have_infinitely_many_states
 @pytest.mark.usefixtures("without_reduced_search")
 def test_a_link_that_keeps_growing_gets_a_bound(monkeypatch):
     set_limits(monkeypatch, MAX_DEPTH=4)
-    monkeypatch.setattr("everyway.explorer.growth.probe.MAX_SECONDS", math.inf)
     found = search(Rounds(), 3, quick=True)
     assert ([name for name, _ in found.bound.limits], undecided_faults(found)) == (["messages"], [])

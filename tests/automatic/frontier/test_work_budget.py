@@ -7,6 +7,7 @@ from concurrent.futures import Executor, Future
 
 import pytest
 from attrs import frozen
+from testkit.fast_clock import fast_clock
 from testkit.transfer import Careful, Transfer
 
 from everyway import Faults, Node, Outcome, Protocol, UsageError, always, choice, climb, durable, parameter
@@ -14,6 +15,7 @@ from everyway.explorer import Check
 from everyway.explorer.automatic.frontier.checks import tasks, work
 from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer.automatic.frontier.frontier import Ending
+from everyway.explorer.control import deadline, stuck_calls
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_verdict import describe_outcome
@@ -162,6 +164,40 @@ def test_a_handler_that_never_returns_hits_the_safety_limit(monkeypatch, workers
     found = search(Hanging(), 1000, workers)
     assert (found.outcome, found.ended_by) == (Outcome.UNKNOWN, Ending.SLOW_MODEL)
     assert "some checks were too slow, and ran out of time" in describe_outcome(found)
+
+
+@frozen
+class Sleeper(Node):
+    nap: float
+
+    @choice
+    def sleep(self):
+        while True:
+            time.sleep(self.nap)
+
+
+@frozen
+class Blocking(Hanging):
+    nap: float = 0.01
+
+    def nodes(self):
+        return {"S": Sleeper(self.nap)}
+
+
+@pytest.mark.parametrize(("nap", "workers"), [(0.01, 1), pytest.param(10_000, 2, marks=pytest.mark.slow)])
+def test_a_handler_that_blocks_is_ended_and_named(monkeypatch, nap, workers):
+    monkeypatch.setattr(stuck_calls, "MAX_CALL_SECONDS", 0.3)
+    monkeypatch.setattr(stuck_calls, "STUCK_SECONDS", 0)
+    monkeypatch.setattr(deadline, "SAFETY_GRACE_SECONDS", 1000)
+    found = search(Blocking(nap), 1000, workers)
+    assert (found.outcome, found.ended_by) == (Outcome.UNKNOWN, Ending.SLOW_MODEL)
+    assert found.stuck_call.startswith("Sleeper.sleep (test_work_budget.py:")
+
+
+@pytest.mark.slow
+def test_the_wall_clock_does_not_end_a_check_in_a_worker(monkeypatch):
+    monkeypatch.setattr(time, "monotonic", fast_clock(200))
+    assert search(Careful(), 1000, 2).ended_by is Ending.DONE
 
 
 @pytest.mark.parametrize(("slow", "goes_on"), [({3}, True), ({3, 4}, False)])

@@ -87,11 +87,6 @@ class Echo(Node):
         return self.send(sender, Order(order.number + 1))
 
 
-@pytest.fixture(autouse=True)
-def _no_time_limit_on_probes(monkeypatch):
-    monkeypatch.setattr(growth_probe, "MAX_SECONDS", 600)
-
-
 @pytest.mark.parametrize("client", [Client, Quitting, Waiting])
 def test_a_counter_is_found_behind_dead_ends_and_beside_late_timeouts(client):
     assert probe_growth(System(pair(client()))).component == "node A, field issued"

@@ -5,13 +5,14 @@ import math
 import threading
 import time
 from collections import OrderedDict
+from functools import partial
 from typing import Any, NamedTuple
 
 from attrs import evolve, field, frozen
 
 from everyway.explorer.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.explorer.check import Check, refuse_without_durations
-from everyway.explorer.control.check_limits import CheckLimits
+from everyway.explorer.control.check_limits import CheckLimits, limiting_cpu
 from everyway.explorer.control.deadline import (
     AbortedError,
     abort_condition,
@@ -27,7 +28,7 @@ from everyway.explorer.control.time_limit import ProgressCallback
 from everyway.explorer.decide import AuditExtent
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.tables.symmetry.symmetry import NotSymmetricError
-from everyway.explorer.growth.probe import MAX_SECONDS, GrowthProbe, KnownParts
+from everyway.explorer.growth.probe import MAX_CPU_SECONDS, GrowthProbe, KnownParts
 from everyway.explorer.portfolio.methods import Method
 from everyway.inspection.inputs import recording_inputs
 from everyway.inspection.places import forbid_exit
@@ -153,6 +154,8 @@ class Task:
     """Whether the model has its default parameters, to which the plan returns often."""
     deadline: float = math.inf
     """When the whole search ends, by ``time.monotonic()``; infinite on another machine, which has its own clock."""
+    max_cpu_seconds: float = field(default=math.inf, kw_only=True)
+    """The safety limit; see ``SafetyLimits``."""
     records_inputs: bool = False
     """Whether the result lists the files and environment variables that the model read."""
     reduces: bool = False
@@ -199,18 +202,21 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> CheckResult 
     if seconds <= 0 or is_cancelled():
         return CheckResult.aborted(StopReason.MAX_SECONDS)
     task = evolve(task, limits=evolve(task.limits, max_seconds=seconds))
-    deadline = time.monotonic() + seconds
+    deadline, must_abort = time.monotonic() + seconds, abort_condition(task.limits.max_memory)
+    has_lacked_memory = False
+
+    def lacks_memory() -> bool:  # nobody reads the result of a cancelled task
+        nonlocal has_lacked_memory
+        has_lacked_memory = has_lacked_memory or must_abort()
+        return has_lacked_memory
+
     try:
-        result = run_until(
-            deadline + ABORT_AFTER_SECONDS,
-            lambda: _run(task, on_progress or raise_if_interrupted),
-            abort_condition(task.limits.max_memory),
-        )
+        with limiting_cpu(task.max_cpu_seconds):
+            work = partial(_run, task, on_progress or raise_if_interrupted)
+            result = run_until(deadline + ABORT_AFTER_SECONDS, work, lacks_memory)
     except AbortedError:
         clear_cache()  # the tables may be inconsistent
-        result = CheckResult.aborted(
-            StopReason.MAX_SECONDS if time.monotonic() >= deadline else StopReason.MAX_MEMORY
-        )
+        result = CheckResult.aborted(StopReason.MAX_MEMORY if has_lacked_memory else StopReason.MAX_SECONDS)
     except MemoryError:
         result = CheckResult.aborted(StopReason.MAX_MEMORY)
     if isinstance(result, CheckResult) and result.stopped_by == StopReason.MAX_MEMORY:
@@ -259,8 +265,8 @@ def _with_probe(checker: CachedChecker, task: Task, result: CheckResult) -> Chec
     system = checker.check_under(task.faults or Faults()).system
     probe = GrowthProbe(system, seed=round(task.max_work), known=task.known_parts or KnownParts())
     # A handler may block in a state that the search has not reached.
-    deadline = time.monotonic() + min(task.limits.max_seconds or math.inf, MAX_SECONDS)
-    growth = try_until(deadline, probe.find)
+    deadline = time.monotonic() + (task.limits.max_seconds or math.inf)
+    growth = try_until(deadline, probe.find, cpu_seconds=MAX_CPU_SECONDS)
     if growth is None:
         effort = evolve(result.effort, overhead=result.effort.overhead + probe.work)
         return evolve(result, largest_sizes=probe.largest, effort=effort)

@@ -21,12 +21,10 @@ Otherwise the border of losses gets the first, or what the bug took beyond ``QUI
 QUICK_BUG_WORK = 1.0
 
 
-MAX_SECONDS = 600.0
-"""Safety limit on the wall-clock time of a search with the default budget. It grows with a larger budget."""
 MAX_CPU_FACTOR = 4
 """Safety limit on the CPU time of all checks, as a multiple of the budget, plus ``MIN_CHECK_SECONDS``."""
 MIN_CHECK_SECONDS, CHECK_SECONDS_PER_WORK = 60.0, 30.0
-"""Safety limit on the wall-clock time of one check: a minimum, plus this much for each unit of its estimated work."""
+"""Safety limit on the CPU time of one check: a minimum, plus this much for each unit of its estimated work."""
 
 
 @frozen
@@ -134,18 +132,18 @@ class WorkBudget:
 
 @frozen
 class SafetyLimits:
-    """Time limits that end a search with a work budget if the model is far slower than usual, or never returns."""
+    """CPU time limits that end a search with a work budget if the model is far slower than usual, or never returns."""
 
-    seconds: float = math.inf
     cpu_seconds: float = math.inf
+    """The limit of all checks together."""
 
     @classmethod
     def for_budget(cls, work: float) -> SafetyLimits:
         """Return the limits for a budget; an infinite budget has none."""
-        return cls(MAX_SECONDS * max(1, work / DEFAULT_WORK), MIN_CHECK_SECONDS + MAX_CPU_FACTOR * work)
+        return cls(MIN_CHECK_SECONDS + MAX_CPU_FACTOR * work)
 
     def check_seconds(self, estimated_work: float) -> float:
-        """Return the wall-clock limit of one check."""
-        if self.seconds == math.inf:
+        """Return the limit of one check."""
+        if self.cpu_seconds == math.inf:
             return math.inf
         return MIN_CHECK_SECONDS + CHECK_SECONDS_PER_WORK * estimated_work

@@ -81,7 +81,7 @@ class Request:
 
     @property
     def expected_work(self) -> float:
-        """The work from which its safety time limit is computed."""
+        """The work from which its safety limit is computed."""
         return CONTINUED_WORK if self.is_continued else self.work
 
     @property

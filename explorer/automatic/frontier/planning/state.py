@@ -2,7 +2,6 @@
 
 import itertools
 import math
-import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import partial
 
@@ -18,7 +17,7 @@ from everyway.explorer.automatic.frontier.space.configurations import Configurat
 from everyway.explorer.automatic.frontier.space.inference import REPAIRABLE, free_faults
 from everyway.explorer.automatic.frontier.space.novelty_schedule import Schedule
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.growth.probe import MAX_SECONDS, GrowthProbe
+from everyway.explorer.growth.probe import MAX_CPU_SECONDS, GrowthProbe
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.portfolio.routes import reducing_engine
 from everyway.explorer.resolvers.implicit import is_implicit
@@ -272,7 +271,7 @@ class PlanState:
             return
         self._has_probed = True
         probe = GrowthProbe(self.evidence.check_at(config).system)
-        growth = try_until(time.monotonic() + MAX_SECONDS, probe.find)
+        growth = try_until(math.inf, probe.find, cpu_seconds=MAX_CPU_SECONDS)
         self.budget.overhead += probe.work
         if counters := [part for part in (growth.parts if growth else ()) if part.name != MESSAGES]:
             bounding.add_growth(config, bounding.bound(bounding.rises), counters)

@@ -33,7 +33,7 @@ from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import GOAL_NEEDS_DUPLICATE
 from everyway.explorer.conclusion.saw_nothing import MAX_PROBE_STATES
 from everyway.explorer.conclusion.timed_rules import timed_rules
-from everyway.explorer.control.check_limits import CheckLimits
+from everyway.explorer.control.check_limits import CheckLimits, limiting_cpu
 from everyway.explorer.control.interrupts import interruptible, is_interrupted
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
@@ -81,9 +81,6 @@ from .standings import (
 from .undecided import find_growth, skipped_faults, why_undecided
 from .withheld_passes import withheld_passes
 
-MAX_PROBE_SECONDS = 3.0
-"""The time limit of the search for promises that saw nothing. The searches for dead parts have this long together if
-the time limit of the automatic search leaves less."""
 VACUITY_SAMPLE_WORK = 3_000
 """The size of each sample that looks for promises which a fault satisfies, in steps of the reference semantics."""
 _RESTATED = (SATISFIED_BY_FAULT, SEARCH_BOUNDED)
@@ -147,9 +144,10 @@ def _merged(climb: Climb, max_faults: Faults | None) -> Frontier:
     probe = _probe_check(climb, covered, max_faults)
     withheld = []
     has_bug = has_found_bug(evidence) or any(one.is_mistake for some in breaks.values() for one in some)
-    if not has_bug:
-        withheld = [*unfinished_further(climb), *withheld_passes(climb, may_search=probe is not None)]
-    with CheckLimits(deadline=max(climb.limits.deadline, time.monotonic() + MAX_PROBE_SECONDS)).applied():
+    deadline = time.monotonic() + climb.limits.seconds_to_conclude
+    with CheckLimits(deadline=deadline).applied(), limiting_cpu(climb.limits.safety.cpu_seconds):
+        if not has_bug:
+            withheld = [*unfinished_further(climb), *withheld_passes(climb, may_search=probe is not None)]
         standings, findings = conclude_standings(evidence, standings, findings, probe, withheld)
     standings = tuple(with_repairs(climb, within_assumptions(climb, standing)) for standing in standings)
     holding = [standing.property for standing in standings if standing.outcome is Outcome.HOLDS]
@@ -175,6 +173,7 @@ def _merged(climb: Climb, max_faults: Faults | None) -> Frontier:
         covered,
         tuple(combination(evidence, config) for config in extent.not_covered()),
         StopReason.MAX_MEMORY in climb.limits.stopped_by,
+        deadline=climb.limits.deadline,
         stuck_call=climb.limits.stuck_call,
         journal_problem=journal_problem,
         ended_by=climb.ended_by,
@@ -264,11 +263,7 @@ def _excluded_retries(climb: Climb) -> Iterator[Finding]:
 def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | None) -> Check | None:
     """Return the check for promises that saw nothing: under the given faults, or else one of each covered kind."""
     evidence = climb.evidence
-    if (
-        climb.ended_by in (None, Ending.INTERRUPT)
-        or climb.limits.stuck_call
-        or not any(evidence.held.values())
-    ):
+    if climb.ended_by in (None, Ending.INTERRUPT) or not any(evidence.held.values()):
         return None
     # A bound that only larger sizes have needed may be too small for the default to do anything.
     is_bounded = any(map(evidence.bounding.is_endless, climb.plan.state.asked))
@@ -280,8 +275,7 @@ def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | 
             budgets = {kind: evolve(getattr(system.faults, kind), count=1) for kind in tried}
             faults = evolve(system.faults, **budgets)
         system = system.replace(faults=faults)
-    limits = Limits(max_states=MAX_PROBE_STATES, max_seconds=MAX_PROBE_SECONDS)
-    return evolve(check, system=system, limits=limits)
+    return evolve(check, system=system, limits=Limits(max_states=MAX_PROBE_STATES))
 
 
 def _undecided_reasons(

@@ -14,7 +14,7 @@ from everyway.explorer.automatic.frontier.space.configurations import Configurat
 from everyway.explorer.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.decide.after_faults import AFTER_FAULTS, describe_obstacle
 from everyway.explorer.growth.parts import Growth
-from everyway.explorer.growth.probe import MAX_SECONDS, probe_growth, with_room_for_jumps
+from everyway.explorer.growth.probe import probe_growth, with_room_for_jumps
 from everyway.explorer.verdict import Verdict, weakest
 
 HURRIED_PROBE_SECONDS = 1.0
@@ -140,5 +140,5 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
         return in_search
     system = evidence.check_at(config).system
     # After Ctrl-C the user expects a quick exit, and the search may have been stuck in a handler.
-    max_seconds = HURRIED_PROBE_SECONDS if climb.ended_by in _HURRIED else MAX_SECONDS
+    max_seconds = HURRIED_PROBE_SECONDS if climb.ended_by in _HURRIED else climb.limits.seconds_to_conclude
     return probe_growth(system, max_seconds=max_seconds) or in_search

@@ -23,6 +23,7 @@ from everyway.explorer.automatic.frontier.space.configurations import (
     is_unlimited,
 )
 from everyway.explorer.check import Check
+from everyway.explorer.control.check_limits import limiting_cpu
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engines.tables.checkpoints.checkpoint import LOCK, lock_folder
@@ -77,8 +78,8 @@ NOT_REPRODUCIBLE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.IN
 """Stop reasons that are not reproducible. Such results are not stored."""
 RERUN_STATES, RERUN_STATES_AFTER_UPGRADE = 5_000, 50_000
 """On resuming, the smallest stored checks run again, up to this many states in all, to compare their results."""
-RERUN_SECONDS = 10
-"""Time limit for each of them."""
+RERUN_CPU_SECONDS = 10
+"""The safety limit of each of them."""
 
 
 def requested(folder: Path) -> StoredRequest | None:
@@ -329,15 +330,13 @@ class Journal:
                 stored = self._results[key]
                 # A beam may draw other states in another version, so only a complete check must match exactly.
                 states = stored.states + 1 if stored.is_complete else RERUN_STATES
-                limits = Limits(max_states=states, max_seconds=RERUN_SECONDS, max_memory=self.max_memory)
+                limits = Limits(max_states=states, max_memory=self.max_memory)
                 try:
-                    result = checker.run(
-                        self._faults_at(self._levels_in(key)),
-                        key.skipped,
-                        key.width,
-                        limits,
-                        reduces=stored.is_reduced,
-                    )
+                    faults = self._faults_at(self._levels_in(key))
+                    with limiting_cpu(RERUN_CPU_SECONDS):
+                        result = checker.run(
+                            faults, key.skipped, key.width, limits, reduces=stored.is_reduced
+                        )
                 except EverywayError:
                     result = None
                 if result is not None and result.stopped_by in NOT_REPRODUCIBLE:
