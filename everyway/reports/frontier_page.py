@@ -138,7 +138,7 @@ def _run_page(found: Break) -> str:
 
 
 def frontier_page(
-    frontier: Frontier, *, command: str = "", runs: Runs | None = None, recheck: str = ""
+    frontier: Frontier, *, command: str = "", runs: Runs | None = None, rechecks: Sequence[str] = ()
 ) -> str:
     """Return the page of a frontier as self-contained HTML.
 
@@ -146,7 +146,7 @@ def frontier_page(
         frontier: the result of the search.
         command: the command line, which is shown at the end of the page.
         runs: the result of ``draw_runs``; by default all runs are drawn.
-        recheck: the command that finds the leading bug again.
+        rechecks: the commands that find the bugs again.
     """
     runs = draw_runs(frontier) if runs is None else runs
     subject = short_subject(frontier.check.system)
@@ -155,6 +155,7 @@ def frontier_page(
     visited = f"{counted(frontier.checks, 'check')}, {counted(frontier.states, 'state')}"
     facts = [visited] if frontier.is_done else [visited, "a longer search covers more"]
     verdict = describe_outcome(frontier)
+    fix_tests = " and ".join(f"<code>{escaped(one)}</code>" for one in rechecks)
     tag = "section" if runs.leading else "main"  # the run page has its own
     lines = [
         f'<{tag} class="frontier" aria-label="The result">',
@@ -165,7 +166,7 @@ def frontier_page(
         *_promises_without_row(frontier),
         *(f"<p><b>Recovery:</b> {escaped(line)}</p>" for line in recovery_lines(frontier)),
         *(f'<p class="small"><b>{label}</b> {escaped(text)}</p>' for label, text in legend(frontier).items()),
-        f"<p>To test a fix: <code>{escaped(recheck)}</code></p>" if recheck else "",
+        f"<p>To test a fix: {fix_tests}</p>" if rechecks else "",
         f'</{tag}>{runs.leading}<section class="frontier" aria-label="Further runs and the scope">',
         "<h2>Other runs</h2>" if runs.leading and runs.others else "",
         *runs.others,

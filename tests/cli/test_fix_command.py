@@ -19,7 +19,8 @@ from everyway import (
 )
 from everyway.answer.answer import FrontierAnswer
 from everyway.answer.shown_breaks import break_to_show
-from everyway.api.recheck import recheck_command
+from everyway.api import recheck
+from everyway.api.recheck import recheck_commands
 from everyway.explorer.automatic.frontier.frontier import Combination
 from everyway.reports.frontier_verdict import describe_ending
 
@@ -91,25 +92,47 @@ class Payment(Protocol):
         return [charged_once]
 
 
+BY_PARTITION = "everyway check pay.py --partitions 1 -p charged-once"
+BY_RESTART = "everyway check pay.py --crashes 1 --restarts 1 -p charged-once"
+
+
 def test_whichever_bug_was_drawn_leads_the_report():
     found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
     endings = [
         (
-            recheck_command(found, ["pay.py"], "", math.inf, drawn),
+            recheck_commands(found, ["pay.py"], "", math.inf, drawn),
             describe_ending(FrontierAnswer(found, drawn)),
         )
         for drawn in found.mistakes
     ]
     assert endings == [
         (
-            "everyway check pay.py --partitions 1 -p charged-once",
+            (BY_PARTITION, BY_RESTART),
             'Bug found: 1 partition breaks "charged once".',
         ),
         (
-            "everyway check pay.py --crashes 1 --restarts 1 -p charged-once",
+            (BY_RESTART, BY_PARTITION),
             'Bug found: 1 crash with restart breaks "charged once".',
         ),
     ]
+
+
+def test_the_same_search_stands_for_the_bugs_that_get_no_single_check(monkeypatch):
+    found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+    with monkeypatch.context() as patch:
+        patch.setattr(recheck, "MAX_RECHECKS", 1)
+        assert recheck_commands(found, ["pay.py"], "again", math.inf) == (BY_PARTITION, "again")
+    monkeypatch.setattr(
+        recheck, "finding_again", lambda _, bug, __: bug.check if bug is found.mistakes[0] else None
+    )
+    assert recheck_commands(found, ["pay.py"], "again", math.inf)[1:] == ("again",)
+
+
+def test_promises_that_break_under_the_same_faults_share_a_command():
+    promises = [charged_once, always(lambda world: world["provider"].charges != 2, name="not twice")]
+    found = climb(Payment(), promises, within=math.inf, max_work=2, workers=1, quick=True)
+    commands = recheck_commands(found, ["pay.py"], "again", math.inf)
+    assert commands == (f"{BY_PARTITION} -p not-twice", f"{BY_RESTART} -p not-twice")
 
 
 def test_a_drawn_bug_leads_the_report_even_if_fewer_of_its_faults_suffice():

@@ -51,6 +51,10 @@ def follow_the_advice(wrong, right, folder, *, saves_test=True):
     for place, expected in ((before, 1), (after, 0)):
         code, _, text = run([word.replace(str(before), str(place)) for word in words])
         assert code == expected, text
+    for command in [one for one in json.loads(report).get("further_rechecks", ()) if "--quick" not in one]:
+        for place, expected in ((before, 1), (after, 0)):
+            code, _, text = run([word.replace(str(before), str(place)) for word in shlex.split(command)[1:]])
+            assert code == expected, text
     if saves_test:
         with pytest.raises(CounterexampleFound, match="violated"):
             run_saved_test(before / "test_bug.py")

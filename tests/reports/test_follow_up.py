@@ -25,7 +25,7 @@ from everyway import (
     timeout,
 )
 from everyway.answer.answer import answer_of
-from everyway.api.recheck import recheck_command
+from everyway.api.recheck import recheck_commands
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.cli.program import app
@@ -279,7 +279,7 @@ def test_the_command_that_tests_a_fix_allows_the_advised_restart(kind, command):
 
     found = climb(Job(), quick=True, max_work=0.5, workers=1)
     assert answer_of(found).advice()[-1] == 'fairness = Fairness(restarts="weak")'
-    assert recheck_command(found, ["job"], "the same search", math.inf) == command
+    assert recheck_commands(found, ["job"], "the same search", math.inf) == (command,)
     assert check(Job(), crashes=1, restarts=1).outcome.value == (
         "violated" if kind is eventually else "holds"
     )

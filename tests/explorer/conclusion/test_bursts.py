@@ -6,7 +6,7 @@ import pytest
 from testkit.overflowing_designs import Burst, overflows
 
 from everyway import Outcome, Timing, check, climb
-from everyway.api.recheck import recheck_command
+from everyway.api.recheck import recheck_commands
 from everyway.explorer.automatic.frontier.planning.stages import durations
 from everyway.explorer.conclusion import more_copies
 from everyway.testing import CounterexampleFound, assert_survives
@@ -72,7 +72,7 @@ def test_assert_survives_finds_a_burst():
 def test_the_automatic_search_finds_a_burst_and_lets_a_fix_have_more_copies():
     found = searched(Burst(10), "40s")
     assert found.outcome is Outcome.VIOLATED
-    command = recheck_command(found, ["burst.py"], "", math.inf)
+    command, *_ = recheck_commands(found, ["burst.py"], "", math.inf)
     assert "--partitions 1" in command
     assert "--copies" not in command
 

@@ -8,7 +8,7 @@ from attrs import frozen
 from testkit.overflowing_designs import Backlog, Job, Producer, Worker, overflows
 
 from everyway import Outcome, Timing, check, climb, on
-from everyway.api.recheck import recheck_command
+from everyway.api.recheck import recheck_commands
 from everyway.testing import assert_holds, assert_survives
 
 BOUND = {"producer.sent": 4}
@@ -72,7 +72,7 @@ def test_the_automatic_search_looks_beyond_a_given_bound(period, why):
 @pytest.mark.slow
 def test_the_command_for_a_fix_passes_only_if_the_bug_is_gone():
     found = climb(Backlog(), within=math.inf, workers=1, quick=True)
-    words = shlex.split(recheck_command(found, ["queue.py"], "", math.inf))
+    words = shlex.split(recheck_commands(found, ["queue.py"], "", math.inf)[0])
     part, limit = words[words.index("--bound") + 1].split("=")
     fixes = [Backlog("2.5s"), Backlog("2.9s"), Backlog(capacity=12), Backlog("3.1s")]
     outcomes = [check(fix, bound={part: int(limit)}).outcome for fix in fixes]
