@@ -26,7 +26,7 @@ CHECK_OPTIONS = frozenset(
     timeout_of timeouts variant verbose wipes within outage_effects""".split()  # noqa: SIM905
 )
 """The names of the options of ``everyway check``. Only ``--param`` sets a parameter that has one of these names."""
-_NOT_TAKEN_BY = {"check": (), "strength": ("bound",), "timing": ("timeouts", "fairness", "bound")}
+_NOT_TAKEN_BY = {"check": (), "strength": ("bound",), "timing": ("timeouts", "fairness")}
 """For each command, the settings for which it has no option."""
 
 

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from everyway.language.boundary import bound_of
 from everyway.proofs.timing.boundary import Sides
 from everyway.proofs.timing.condition import format_cell
 from everyway.proofs.timing.region import Region
@@ -15,6 +16,7 @@ def timing_as_json(found: Region, sides: list[Sides], name: str, subject: str, b
         "schema": SCHEMA,
         "subject": subject,
         "bounds": bounds,
+        "bound": dict(bound_of(found.system).limits),
         "property": name,
         "unknown_times": [
             *(["dmin", "dmax"] if found.parameters.has_delay else []),

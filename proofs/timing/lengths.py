@@ -51,6 +51,8 @@ class Bisection:
     checks: int = 0
     stopped: str = ""
     """Why a length between the two is undecided."""
+    is_doubted: bool = False
+    """Whether the reason is that the boundary is too narrow."""
 
     @property
     def _fault(self) -> str:
@@ -90,7 +92,7 @@ class Bisection:
                         -1,
                     )
             elif length < math.inf:  # shorter faults may have smaller searches
-                self.stopped = verdict.why
+                self.stopped, self.is_doubted = verdict.why, verdict.rests_on_boundary
                 return
             length = self._next_length(hint)
 

@@ -1,5 +1,6 @@
 """Ordinary timed checks that cover a whole range of an unknown time. They also try wider bounds and more copies."""
 
+from collections.abc import Callable
 from fractions import Fraction
 
 from attrs import define, evolve, field
@@ -7,6 +8,7 @@ from attrs import define, evolve, field
 from everyway.explorer import Limits, Outcome, Verdict
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.more_copies import Searches
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.invariants.machinery.property import Property
@@ -21,6 +23,9 @@ from .line import ENDLESS, Piece
 from .parameters import Parameters
 
 MAX_WORK = 5
+FIRST_WORK = 0.3
+"""A search that needs more work than this counts as long."""
+_SIZE_LIMITS = (StopReason.MAX_WORK, StopReason.MAX_STATES)
 OPEN_END = Fraction(1, 1000)
 """Time bounds are closed. So a range stops this fraction of the unit before an end that it does not include."""
 
@@ -38,6 +43,8 @@ class RangeChecks:
     zones: int = 0
     copies: int = 1
     """The largest bound on the copies of a message that a check has needed for a violation."""
+    on_long_search: Callable[[], None] | None = None
+    """Called once, when a search has not finished with ``FIRST_WORK``."""
 
     @property
     def with_repairs(self) -> System:
@@ -49,11 +56,13 @@ class RangeChecks:
         check = Check(
             self.with_repairs, (self.prop,), timing=timing, limits=self.limits, stop_when_decided=True
         )
-        searches = Searches(check, PORTFOLIO, Allowance(MAX_WORK), may_repeat=True)
-        searches.try_more_copies(None)
+        searches, verdict = self._search(check, MAX_WORK if self.on_long_search is None else FIRST_WORK)
+        if self.on_long_search is not None and verdict.outcome is Outcome.UNKNOWN:
+            if searches.decision.search.stopped_by in _SIZE_LIMITS:
+                self.on_long_search()
+                self.on_long_search = None
+            searches, verdict = self._search(check, MAX_WORK)
         decision = searches.decision
-        self.zones += decision.search.statistics.states
-        verdict = searches.doubts.get(self.prop.name, decision.verdicts[0])
         if verdict.outcome is Outcome.VIOLATED:
             self.copies = max(self.copies, searches.check.system.copy_bound)
         if verdict.outcome is not Outcome.HOLDS:
@@ -68,6 +77,12 @@ class RangeChecks:
             return Verdict(self.prop, Outcome.UNKNOWN, why=why)
         self.findings |= rules
         return verdict
+
+    def _search(self, check: Check, max_work: float) -> tuple[Searches, Verdict]:
+        searches = Searches(check, PORTFOLIO, Allowance(max_work), may_repeat=True)
+        searches.try_more_copies(None)
+        self.zones += searches.decision.search.statistics.states
+        return searches, searches.doubts.get(self.prop.name, searches.decision.verdicts[0])
 
     def doubt_under(self, timing: Timing) -> str:
         """Return why a check does not pass; empty if it does."""

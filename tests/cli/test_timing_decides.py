@@ -3,10 +3,14 @@
 import json
 
 import pytest
+from testkit.overflowing_designs import Backlog
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
 from everyway.explorer.conclusion import more_copies
+from everyway.language import System
+from everyway.proofs.timing import region
+from everyway.proofs.timing.chosen_bound import with_chosen_bound
 
 MODELS = """
 from testkit.overflowing_designs import Backlog, Burst
@@ -15,6 +19,8 @@ from everyway import never
 class Bounded(Backlog):
     def within_boundary(self, world):
         return world["producer"].sent <= 4
+
+class Endless(Backlog): ...
 
 class Queue(Burst): ...
 
@@ -62,6 +68,37 @@ def test_timings_that_fail_beyond_the_boundary_are_undecided(solve):
     code, answer = solve("Bounded", "--timeout-of=produce=unknown")
     assert (code, answer["holds"]) == (3, ["produce > 3 s"])
     assert answer["stopped"].startswith("a run beyond within_boundary seems to break it")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("options", "limit"), [((), 2), (("--bound=producer.sent=3",), 3)])
+def test_a_counter_gets_the_given_bound_or_a_chosen_one(solve, monkeypatch, options, limit):
+    monkeypatch.setattr(region, "LONG_SEARCH_ZONES", 200)
+    code, answer = solve("Endless", "--capacity=1", "--timeout-of=finish=unknown", *options)
+    assert (code, answer["holds"], answer["violated"]) == (0, ["finish < 2 s"], ["finish ≥ 2 s"])
+    assert answer["bound"] == {"producer.sent": limit}
+    assert f"what holds was checked only while producer.sent ≤ {limit}" in answer["assumptions"]
+
+
+@pytest.mark.parametrize(("needed", "limits"), [(2, [2]), (7, [2, 4, 8]), (100, [2, 4, 8, 16])])
+def test_a_chosen_bound_is_doubled_while_it_withholds_a_pass(needed, limits):
+    tried = []
+
+    def solve(system, spent_seconds, on_long_search):
+        on_long_search()
+        [(_, limit)] = system.bound.limits
+        tried.append(limit)
+        return region.Region(system, None, (), (), 1, 1, is_doubted=limit < needed)
+
+    found = with_chosen_bound(System(Backlog()), solve)
+    assert (tried, found.is_doubted) == (limits, needed > limits[-1])
+
+
+@pytest.mark.campaign
+@pytest.mark.slow
+def test_a_bound_is_chosen_for_the_length_of_a_fault(solve):
+    code, answer = solve("Endless", "--period=4s", "--capacity=2", *ANY_PARTITION)
+    assert (code, answer["holds"], list(answer["bound"])) == (0, ["partitions < 5 s"], ["producer.sent"])
 
 
 def test_a_promise_that_cannot_fail_is_undecided(solve):
