@@ -53,6 +53,8 @@ class OverlappingBehaviour(Behaviour):
         super().__init__(*arguments, **options)
         self._is_timed = is_timed
         self._applied_rules = applied_rules
+        self._known_occasions: dict[tuple[Any, ...], Answer] = {}
+        """The results of ``on_occasion`` for nodes with workers. Merging the steps of the workers is slow."""
 
     def on_delivery(self, state: Node, envelope: Envelope, seen: Seen = NOTHING) -> Answer:
         """Return the outcomes of delivering a message to each worker that may take it."""
@@ -82,8 +84,13 @@ class OverlappingBehaviour(Behaviour):
         handlers: tuple[Handler, ...] | None = None,
     ) -> Answer:
         """Return the outcomes of a choice, a timeout or a restart on each available worker."""
-        ask = partial(super().on_occasion, occasion, seen=seen, handlers=handlers)
-        return self._of_each_worker(state, ask) if has_workers(state) else ask(state)
+        if not has_workers(state):
+            return super().on_occasion(occasion, state, seen, handlers=handlers)
+        key = occasion, state, seen, None if handlers is None else tuple(one.name for one in handlers)
+        if (answer := self._known_occasions.get(key)) is None:
+            ask = partial(super().on_occasion, occasion, seen=seen, handlers=handlers)
+            answer = self._known_occasions[key] = self._of_each_worker(state, ask)
+        return answer
 
     def _suspect(self, state: Node, about: NodeId, seen: Seen, *, is_false: bool) -> Answer:
         ask = partial(super()._suspect, about=about, seen=seen, is_false=is_false)

@@ -49,15 +49,21 @@ class Tally:
     found: dict[int, tuple[int, bool]] = field(factory=dict)
     """For each decided property: the deciding state, and whether the decision is about a step out of it."""
     _made: list[tuple[Numbers, Numbers]] = field(factory=list, init=False)
-    """Sparse counts of moves: a block takes only a few of possibly millions."""
+    """Sparse counts, each sorted by move: a block takes only a few of possibly millions."""
 
     @property
     def moves(self) -> Numbers:
         """The number of times each move was taken."""
-        found = np.zeros(1 + max((moves.max(initial=0) for moves, _ in self._made), default=0), np.int64)
+        found = np.zeros(1 + max((moves[-1] for moves, _ in self._made if len(moves)), default=0), np.int64)
         for moves, times in self._made:
             found[moves] += times
         return found
+
+    def count_distinct_moves(self) -> int:
+        """Return the number of moves that were taken. This sums the pending counts, so the next call is cheap."""
+        self._sum_counts()
+        [(moves, _)] = self._made
+        return len(moves)
 
     def add(self, later: Tally) -> None:
         """Merge in a later tally; earlier findings take precedence."""
@@ -78,6 +84,10 @@ class Tally:
         self.transitions += transitions
         self._made += made
         if len(self._made) > MAX_PENDING_COUNTS:
+            self._sum_counts()
+
+    def _sum_counts(self) -> None:
+        if len(self._made) != 1:
             self._made = [_sparse(self.moves)]
 
     def summarize(self, tables: ProtocolTables, statistics: Statistics) -> None:

@@ -91,7 +91,7 @@ class SharedTableSearch(TableSearch):
             self.store.count + self.discarded.states,
             self.tally.transitions + self.discarded.transitions,
             self._priced_levels + self.discarded.depth + 1,
-            int(np.count_nonzero(self.tally.moves)),
+            self.tally.count_distinct_moves(),
             sum(prop.kind is PropertyKind.TEMPORAL for prop in self.properties),
             is_reduced=isinstance(self, DeadMessageSearch) and bool(self._dead.networks),
             is_symmetric=self.symmetry is not None,
@@ -108,8 +108,7 @@ class SharedTableSearch(TableSearch):
     def _must_stop(self, frontier: int = 0) -> bool:
         is_limited = self.max_work < math.inf and not self.stopped_by and self.order.passed < self.store.count
         if is_limited:
-            self._count_large_states()
-            work = work_of(self.effort, self.known_moves)
+            work = work_of(self._effort_with_large_states(), self.known_moves)
             if self._has_counterexample():
                 self.max_work = min(self.max_work, WORK_FACTOR_AFTER_VIOLATION * max(work, WORK_AFTER_BUG))
             if work >= self.probe_work:
@@ -119,13 +118,15 @@ class SharedTableSearch(TableSearch):
                 self.stopped_by = StopReason.MAX_STATES
         return super()._must_stop(frontier)
 
-    def _count_large_states(self) -> None:
-        """Add the work that the latest calls of the model take for the size of the newest state."""
+    def _effort_with_large_states(self) -> Effort:
+        """Add the work that the latest calls of the model take for the size of the newest state; return the effort."""
         effort = self.effort
         calls, self._counted_calls = self._counted_calls, effort.moves + effort.evaluations
-        if self.order.depth > prices.FREE_CALL_ELEMENTS // 2 and self._counted_calls > calls:
-            newest = self.world(self.store.count - 1)
-            self.extra_work += extra_work_per_call(newest) * (self._counted_calls - calls)
+        if self.order.depth <= prices.FREE_CALL_ELEMENTS // 2 or self._counted_calls <= calls:
+            return effort
+        per_call = extra_work_per_call(self.world(self.store.count - 1))
+        self.extra_work += per_call * (self._counted_calls - calls)
+        return self.effort if per_call else effort
 
     def _probe_growth(self) -> None:
         """Probe for growth if some part has grown on the way to the newest state. Few finite models get that far."""

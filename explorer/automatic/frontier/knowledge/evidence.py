@@ -151,13 +151,12 @@ class Evidence:
 
     def covers(self, name: str, held: Configuration, config: Configuration) -> bool:
         """Return whether a promise that holds in one configuration must hold in another."""
+        if not self.includes(name, held, config):
+            return False
         space, repairs = self.space, self.restarts_repair[name]
         crashes, restarts = space.level("crashes", config), space.level("restarts", config)
-        return (
-            self.includes(name, held, config)
-            and not (repairs and min(space.level("restarts", held), crashes) > restarts)
-            and space.is_same_model(config, held)
-        )
+        lacks_restarts = repairs and min(space.level("restarts", held), crashes) > restarts
+        return not lacks_restarts and space.is_same_model(config, held)
 
     def includes(self, name: str, larger: Configuration, smaller: Configuration) -> bool:
         """Return whether a promise sees in one configuration all runs that it sees in another."""

@@ -2,9 +2,10 @@
 
 from collections.abc import Collection, Iterator
 from functools import cached_property
+from operator import le
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from everyway.language import Faults, Model, Protocol
 from everyway.language.faults import FAULTS
@@ -24,6 +25,7 @@ class ConfigurationSpace:
     axes: tuple[Axis, ...]
     faults: Faults | None
     """The fault budgets that were given; None for a model without nodes."""
+    _known_faults: dict[Configuration, Faults] = field(factory=dict, init=False, eq=False, repr=False)
 
     @cached_property
     def default(self) -> Configuration:
@@ -32,14 +34,22 @@ class ConfigurationSpace:
 
     def subject(self, config: Configuration) -> tuple[dict[str, Any], Faults | None]:
         """Return the parameters that differ from the model's own, and the fault budgets of a configuration."""
-        levels = list(self._levels(config))
         parameters = {
             axis.name: axis.value(level)
-            for axis, level in levels
+            for axis, level in self._levels(config)
             if axis.is_parameter and level != axis.usual
         }
-        budgets = {axis.name: axis.setting(level) for axis, level in levels if axis.is_fault}
-        return parameters, None if self.faults is None else evolve(self.faults, **budgets)
+        return parameters, self._faults_of(config)
+
+    def _faults_of(self, config: Configuration) -> Faults | None:
+        if self.faults is None:
+            return None
+        if config not in self._known_faults:
+            budgets = {
+                axis.name: axis.setting(level) for axis, level in self._levels(config) if axis.is_fault
+            }
+            self._known_faults[config] = evolve(self.faults, **budgets)
+        return self._known_faults[config]
 
     def parameters_of(self, config: Configuration) -> Configuration:
         """Return the levels of the parameters and the copies, without those of the faults."""
@@ -79,7 +89,12 @@ class ConfigurationSpace:
 
     def level(self, name: str, config: Configuration) -> int:
         """Return the level of the axis with this name; 0 if there is no such axis."""
-        return next((level for axis, level in self._levels(config) if axis.name == name), 0)
+        return config[self._positions[name]] if name in self._positions else 0
+
+    @cached_property
+    def _positions(self) -> dict[str, int]:
+        """The position of the first axis with each name."""
+        return {axis.name: position for position, axis in reversed(list(enumerate(self.axes)))}
 
     def alone(self, raised: Axis, level: int) -> Configuration:
         """Return the default configuration with one axis at a level. Restarts come with as many crashes."""
@@ -112,7 +127,7 @@ class ConfigurationSpace:
 
     def is_within_assumptions(self, name: str, config: Configuration) -> bool:
         """Return whether the protocol's assumptions for a promise allow the faults of a configuration."""
-        _, faults = self.subject(config)
+        faults = self._faults_of(config)
         assumptions = self.model.assumes if isinstance(self.model, Protocol) else ()
         return faults is None or all(one.allows(name, faults) for one in assumptions)
 
@@ -240,7 +255,7 @@ class ConfigurationSpace:
 
 def is_below(one: Configuration, other: Configuration) -> bool:
     """Return whether no level of one configuration is higher than that of the other."""
-    return all(low <= high for low, high in zip(one, other, strict=True))
+    return all(map(le, one, other, strict=True))
 
 
 def is_unlimited(config: Configuration) -> bool:
