@@ -185,7 +185,7 @@ PYTHON_ROUTES = ("assert_holds", "assert_survives")
 SAFETY_ROUTES = ("prove", "symbolic")
 
 
-def ask(project, route, times=1, options=(), clock_speed=1):
+def ask(project, route, times=1, options=()):
     """Return the answers of a route. This changes the folder and the import path, so it needs a process of its own."""
     os.chdir(project.folder)
     # The checkout and its tests have folders called models and invariants too.
@@ -194,10 +194,13 @@ def ask(project, route, times=1, options=(), clock_speed=1):
     if route in PYTHON_ROUTES:
         sys.path.insert(0, str(project.folder))
     warnings.simplefilter("ignore")
-    if clock_speed != 1:
-        time.monotonic = fast_clock(clock_speed)
     routes = ROUTES | ROUTES_WITHOUT_BUDGET
     return [routes[route](project, *options) for _ in range(times)]
+
+
+def _set_clock_speed(factor):
+    if factor != 1:
+        time.monotonic = fast_clock(factor)
 
 
 def answers_in_new_process(case, folder, *options, design=None, clock_speed=1):
@@ -207,5 +210,5 @@ def answers_in_new_process(case, folder, *options, design=None, clock_speed=1):
     else:
         context = multiprocessing.get_context("spawn")
     project = save_project(folder, design or DESIGNS[case.design], case)
-    with ProcessPoolExecutor(1, context) as pool:
-        return pool.submit(ask, project, case.route, case.times, options, clock_speed).result()
+    with ProcessPoolExecutor(1, context, _set_clock_speed, (clock_speed,)) as pool:
+        return pool.submit(ask, project, case.route, case.times, options).result()
