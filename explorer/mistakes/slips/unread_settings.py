@@ -16,7 +16,10 @@ from everyway.language.transition_system import TransitionSystem
 
 from .misspellings import misspelt_attributes
 
-_PASS_FAULTS = "Delete it. Give fault budgets to the check, as in --losses 1, or limit them with assumes = (assume(...),)"
+_PASS_FAULTS = (
+    "Delete it. Give fault budgets to the check, as in --losses 1, or limit them with "
+    "assumes = (assume(...),)"
+)
 _ADVICE: dict[type, str] = {
     Faults: _PASS_FAULTS,
     Budget: _PASS_FAULTS,
