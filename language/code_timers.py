@@ -18,12 +18,18 @@ from .message import NodeId
 TICKS_PER_SECOND = 63_000_000
 """A multiple of 3, 7 and 9, so that three sleeps of a third of a second tie with one of a second."""
 MAX_OUTLIVED = 100
-"""A timer that outlives this many others may then fire at any time, though in order with other long timers.
+"""A timer that outlives this many much shorter ones may then fire at any time, in order with other long timers.
 
 Otherwise polling every millisecond under a one-hour timeout would take millions of steps.
 """
 MIN_OUTLIVED = 8
-"""When one timer reaches ``MAX_OUTLIVED``, those that have outlived this many others count as long too."""
+"""When one timer reaches ``MAX_OUTLIVED``, those that have outlived this many count as long too."""
+MUCH_SHORTER_RATIO = 8
+"""A timer is much shorter than another if the other lasts at least this many times as long.
+
+A loop repeats any other timer only a few times before the longer one fires. Counting those would keep apart states that
+differ only in the order in which earlier timers have fired.
+"""
 ANY_TIME = -1
 """The trigger of a step that needs no timer and may come at any time, such as the start of a client."""
 
@@ -70,7 +76,7 @@ class Timer:
     ticks: int
     """Its total duration."""
     outlived: int = 0
-    """The number of other timers that have fired since it was set, up to ``MAX_OUTLIVED``."""
+    """The number of much shorter timers that have fired since it was set, up to ``MAX_OUTLIVED``."""
 
 
 Bounds = list[list[float]]
@@ -137,10 +143,14 @@ def advance(clock: Clock, node: NodeId, update: TimerUpdate) -> Clock | None:
 
 
 def _age(timers: list[Timer], bounds: Bounds, fired: int) -> list[Timer]:
-    """Increment the other timers' ``outlived`` counts, and drop the bounds between long and short timers."""
+    """Increment ``outlived`` of the much longer timers, and drop the bounds between long and short timers."""
     if timers[fired - 1].outlived == MAX_OUTLIVED:  # a long timer fired: the others' times are known again
         return [evolve(timer, outlived=0) for timer in timers]
-    counts = [min(timer.outlived + 1, MAX_OUTLIVED) for timer in timers]
+    min_ticks = MUCH_SHORTER_RATIO * timers[fired - 1].ticks
+    counts = [
+        min(timer.outlived + 1, MAX_OUTLIVED) if timer.ticks >= min_ticks else timer.outlived
+        for timer in timers
+    ]
     counts[fired - 1] = 0
     if MAX_OUTLIVED in counts:
         counts = [MAX_OUTLIVED if count >= MIN_OUTLIVED else count for count in counts]
