@@ -54,6 +54,7 @@ class Recorder:
         self._file = file
         self._clock = ProcessTreeClock()
         self._milliseconds: Counter[str] = Counter()
+        self._work: dict[str, object] = {}
         self._campaign: set[str] = set()
         self._skipped: set[str] = set()
 
@@ -72,6 +73,7 @@ class Recorder:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         """Collect the time of a test."""
         self._milliseconds[report.nodeid] += round(1000 * getattr(report, "cpu_seconds", 0))
+        self._work[report.nodeid] = dict(report.user_properties).get("work", "")
         if "campaign" in report.keywords:
             self._campaign.add(report.nodeid)
         if report.skipped:
@@ -83,12 +85,12 @@ class Recorder:
             return
         self._file.parent.mkdir(parents=True, exist_ok=True)
         rows = [
-            (test, int(test in self._campaign), milliseconds)
+            (test, int(test in self._campaign), self._work[test], milliseconds)
             for test, milliseconds in self._milliseconds.most_common()
             if test not in self._skipped
         ]
         with self._file.open("w", encoding="utf-8", newline="") as file:
-            csv.writer(file).writerows([("test", "campaign", "cpu_milliseconds"), *rows])
+            csv.writer(file).writerows([("test", "campaign", "work", "cpu_milliseconds"), *rows])
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

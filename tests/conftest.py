@@ -8,6 +8,9 @@ from pathlib import Path
 
 import pytest
 from testkit.random_cases import ignore_source_constants, mark_unsampled_cases
+from testkit.work_limit import limiting_work
+
+LIVE_TESTS = Path(__file__).with_name("live")
 
 pytest.register_assert_rewrite("testkit.frontier_oracle", "testkit.naive_comparison")
 ignore_source_constants()
@@ -36,10 +39,20 @@ def pytest_collection_modifyitems(items):
     mark_unsampled_cases(items)
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item):
+    if item.path.is_relative_to(
+        LIVE_TESTS
+    ):  # they fork the process, and would be slower with the explorer in it
+        return (yield)
+    with limiting_work(item):
+        return (yield)
+
+
 @pytest.fixture(autouse=True, scope="module")
 def _frozen_heap(request):
     """Keeps the collector, also in forked workers, away from the objects that were there before a module's tests."""
-    if request.path.is_relative_to(Path(__file__).with_name("live")):
+    if request.path.is_relative_to(LIVE_TESTS):
         yield  # everyway.live searches the heap, and would not find frozen objects
         return
     gc.freeze()

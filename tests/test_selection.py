@@ -47,6 +47,27 @@ def test_listed(case): ...
 
 def test_one(): ...
 """
+SEARCHES = """
+import pytest
+from testkit import work_limit
+
+from everyway import check, climb
+
+work_limit.MAX_WORK = 0.1
+
+def test_small_check():
+    check("2pc", participants=1, crashes=0)
+
+def test_large_check():
+    check("gray-lamport", managers=7, crashes=0, symmetry=False)
+
+def test_automatic_search():
+    climb("2pc", max_work=0.2, workers=1)
+
+@pytest.mark.campaign
+def test_in_the_campaign():
+    climb("2pc", max_work=0.2, workers=1)
+"""
 WITH_CHILDREN = """
 import cpu_times, subprocess, sys
 
@@ -71,15 +92,18 @@ def run(tmp_path):
     """Return a function that runs pytest on the given files, with this project's configuration."""
     for folder in ("tests/testkit", "examples"):
         (tmp_path / folder).mkdir(parents=True)
-    for name in ("pyproject.toml", "tests/conftest.py", "tests/testkit/random_cases.py"):
+    kit = ("tests/testkit/random_cases.py", "tests/testkit/work_limit.py")
+    for name in ("pyproject.toml", "tests/conftest.py", *kit):
         shutil.copy(ROOT / name, tmp_path / name)
     environment = os.environ | {"PYTHONPATH": str(ROOT / ".ci"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
-    def run_pytest(files, *arguments):
+    def run_pytest(files, *arguments, exit_code=0):
         for name, code in files.items():
             (tmp_path / "tests" / name).write_text(code, encoding="utf-8")
         command = [sys.executable, "-m", "pytest", "-q", "-rp", *arguments]
-        return subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
+        done = subprocess.run(command, cwd=tmp_path, env=environment, text=True, stdout=subprocess.PIPE)
+        assert done.returncode == exit_code, done.stdout
+        return done.stdout
 
     return run_pytest
 
@@ -123,6 +147,12 @@ def test_the_shards_divide_the_campaign_evenly(run):
     assert [len(shard) for shard in shards] == [2] * 10
     functions = Counter(test.partition("::")[2].partition("[")[0] for test in set().union(*shards))
     assert functions == {"test_generated": 12, "test_listed": 7, "test_one": 1}
+
+
+def test_only_a_test_of_the_campaign_may_exceed_the_limit_on_work(run):
+    output = run({"test_other.py": SEARCHES}, "tests/test_other.py", exit_code=1)
+    assert passed(output) == ["test_other.py::test_small_check", "test_other.py::test_in_the_campaign"]
+    assert output.count("units of work, and the limit is 0.1.") == 2
 
 
 def test_the_cpu_time_of_a_test_in_a_worker_includes_its_child_processes(run, tmp_path):

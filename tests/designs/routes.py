@@ -15,6 +15,7 @@ from pathlib import Path
 from designs.design import DESIGNS
 from designs.projects import module_name, save_project
 from testkit.fast_clock import fast_clock
+from testkit.work_limit import add_work_of_another_process, counting_work
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
@@ -198,6 +199,11 @@ def ask(project, route, times=1, options=()):
     return [routes[route](project, *options) for _ in range(times)]
 
 
+def _ask_and_count(*arguments):
+    with counting_work() as meter:
+        return ask(*arguments), meter.work
+
+
 def _set_clock_speed(factor):
     if factor != 1:
         time.monotonic = fast_clock(factor)
@@ -211,4 +217,6 @@ def answers_in_new_process(case, folder, *options, design=None, clock_speed=1):
         context = multiprocessing.get_context("spawn")
     project = save_project(folder, design or DESIGNS[case.design], case)
     with ProcessPoolExecutor(1, context, _set_clock_speed, (clock_speed,)) as pool:
-        return pool.submit(ask, project, case.route, case.times, options).result()
+        answers, work = pool.submit(_ask_and_count, project, case.route, case.times, options).result()
+    add_work_of_another_process(work)
+    return answers
