@@ -4,5 +4,6 @@
 - ``novelty/``: a heuristic search for violations that lie too deep for an exhaustive one.
 - ``rounds/``: samples runs with several terms, views or ballots, one round of messages at a time.
 - ``mutation/``: mutation testing, which ``strength`` uses.
+- ``side_checks.py``, ``growth_trial.py``: the smaller checks beside a long single check.
 - ``link_work.py``: the work for links with many values, which the first two count against their budgets.
 """

@@ -130,7 +130,7 @@ def early_end(monkeypatch):
 
 @pytest.fixture
 def little_patience(monkeypatch):
-    monkeypatch.setattr("everyway.api.side_checks.MAX_WORK_WITH_OPEN_STALL", 0.05)
+    monkeypatch.setattr("everyway.explorer.automatic.side_checks.MAX_WORK_WITH_OPEN_STALL", 0.05)
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.INITIAL_WORK", 0.02)
 
 
@@ -294,6 +294,8 @@ def test_the_written_test_of_a_stall_fails_on_the_draft_and_passes_on_its_repair
 
 @pytest.mark.parametrize("assertion", [assert_holds, assert_violated, assert_survives])
 def test_ctrl_c_during_a_trial_stops_the_test_run(monkeypatch, assertion):
-    monkeypatch.setattr("everyway.api.growth_trial.try_bound", Mock(side_effect=KeyboardInterrupt))
+    monkeypatch.setattr(
+        "everyway.explorer.automatic.growth_trial.try_bound", Mock(side_effect=KeyboardInterrupt)
+    )
     with pytest.raises(KeyboardInterrupt):
         assertion(Retry(), counts_up, losses=1)

@@ -9,11 +9,12 @@ from attrs import frozen
 from typer.testing import CliRunner
 
 import everyway as ew
-from everyway.api import side_checks
 from everyway.api.check import run
 from everyway.api.frontier import survival
+from everyway.api.side_results import side_failure
 from everyway.cli.program import app
 from everyway.explorer import Check, Statistics
+from everyway.explorer.automatic import side_checks
 from everyway.explorer.automatic.frontier import dispatcher
 from everyway.explorer.automatic.frontier.checks import tasks
 from everyway.explorer.automatic.frontier.planning import plan
@@ -386,7 +387,7 @@ def test_a_failed_assert_ends_only_a_search_that_needs_one_failure():
         side.keep_pace(100)
         assert side.ends_search(is_large=True) == needs_one_failure
         with pytest.raises(ew.ModelError, match="too far"):
-            side.failure()
+            side_failure(check, side)
 
 
 def test_a_failed_assert_does_not_replace_an_expected_violation(large):

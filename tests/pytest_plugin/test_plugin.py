@@ -222,7 +222,8 @@ def test_a_file_that_cannot_be_imported_is_reported_as_pytest_does(session):
 def test_the_advice_on_an_endless_search_is_not_captured(session):
     source = """
 from everyway.explorer.growth.parts import GrowingPart, Growth
-from everyway.api.growth_trial import GrowthNote, log_growth
+from everyway.api.side_results import log_growth
+from everyway.explorer.automatic.growth_trial import GrowthNote
 
 def test_endless():
     log_growth(GrowthNote(Growth("n", 4, "3", parts=(GrowingPart("n", (0, 1, 2, 3)),)), None))

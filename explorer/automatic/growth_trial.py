@@ -1,16 +1,11 @@
-"""Turns the trial of a bound (``conclusion/bound_trial.py``) into the report of a check, or into a note beside it."""
-
-from __future__ import annotations
+"""Tries a bound (``conclusion/bound_trial.py``) beside a search whose state keeps growing, and keeps the result."""
 
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING
-lazy import logging
 
 from attrs import evolve, frozen
 
-from everyway.answer.answer import answer_of
-from everyway.explorer import Check, Growth, Outcome, Verdict
+from everyway.explorer.check import Check
 from everyway.explorer.conclusion.bound_trial import (
     BoundTrial,
     TrialResult,
@@ -18,22 +13,15 @@ from everyway.explorer.conclusion.bound_trial import (
     needs_endless_traffic,
     try_bound,
 )
-from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engines.bounded_search import schedule_of_error
 from everyway.explorer.growth.largest_number import NamedNumber
+from everyway.explorer.growth.parts import Growth
 from everyway.explorer.growth.probe import describe_growth
 from everyway.explorer.resolvers.implicit import reported
-from everyway.explorer.verdict import UndecidedBy
+from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict
 from everyway.invariants.machinery.property import claim_of
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
-from everyway.support.runner_output import printers
-
-from .plain_diagram import plain_diagram
-from .report import Report
-
-if TYPE_CHECKING:
-    from everyway.counterexamples.trace import Trace
 
 MIN_NAMED_NUMBER = 1_000
 """A run that is given up before a smaller number was too slow for other reasons, so that number is not named."""
@@ -49,27 +37,35 @@ _RESULT_TEXTS = {
 
 
 @frozen
+class GrowthTrial:
+    """The result of trying the bound that a growth suggests."""
+
+    growth: Growth
+    found: BoundTrial
+    began: float
+    """When the time limit of the user's check began, by ``time.monotonic()``."""
+
+
+@frozen
 class GrowthNote:
     """What the user is told at once about a search that goes on although a part of its state keeps growing."""
 
     growth: Growth
     system: TransitionSystem
-    result: TrialResult | None = None
+    trial: GrowthTrial | None = None
     """None if no bound was tried."""
-    run: Trace | None = None
-    """The violation or the stall that the trial has found."""
     pending_stall: Verdict | None = None
     """Set in an earlier note, while the trial still follows this stall."""
-    possible_end: NamedNumber | None = None
-    """As in ``BoundTrial``."""
 
     def describe(self, *, in_python: bool = False) -> str:
         """Return the text that follows the run, with the option or the keyword that ends the search."""
         if (stall := self.pending_stall) is not None:
             return f"{claim_of(stall.property)}: {stall.why}"
-        tried = "" if self.result is None else _RESULT_TEXTS[self.result]
-        if self.possible_end is not None:
-            tried += describe_possible_end(self.possible_end)
+        tried = ""
+        if self.trial is not None:
+            tried = _RESULT_TEXTS[self.trial.found.result]
+            if (possible_end := self.trial.found.possible_end) is not None:
+                tried += describe_possible_end(possible_end)
         return describe_growth(self.growth, self.system, in_python=in_python, tried=tried)
 
 
@@ -80,16 +76,6 @@ def describe_possible_end(number: NamedNumber) -> str:
         if number.value >= MIN_NAMED_NUMBER
         else ""
     )
-
-
-def log_growth(note: GrowthNote) -> None:
-    """Log a note. A warning could become an error, and would then fail a check that is merely slow."""
-    text = note.describe(in_python=True)
-    if note.run is not None:
-        text = f"{note.run.property}:\n{plain_diagram(note.run)}\n{text}"
-    if printers:
-        printers[-1](text)
-    logging.getLogger("everyway").warning(text)
 
 
 def _with_assumption(error: ModelError, growth: Growth) -> ModelError:
@@ -119,7 +105,7 @@ class TrialOfGrowth:
         self._doubts: dict[str, Verdict] = {}
         """By the name of their property, the undecided verdicts whose run is a failure if the counter has no end."""
         self._tried: Growth | None = None
-        self._failure: Report | ModelError | None = None
+        self._failure: GrowthTrial | ModelError | None = None
         self.has_lasting_stall = False
         self.is_guess = False
         """Whether the failure is real only if the counter has no end."""
@@ -133,14 +119,15 @@ class TrialOfGrowth:
 
     @property
     def failed_claims(self) -> set[str]:
-        """The promises that are violated, or have stalled, in the report of the failure."""
-        verdicts = self._failure.verdicts if isinstance(self._failure, Report) else ()
+        """The promises that are violated, or have stalled, within the bound of the failure."""
+        failure = self._failure
+        verdicts = reported(failure.found.conclusion.verdicts) if isinstance(failure, GrowthTrial) else ()
         return {
             claim_of(one.property) for one in verdicts if one.outcome is Outcome.VIOLATED or one.has_stalled
         }
 
-    def failure(self) -> Report | None:
-        """Return the report of the failure, if there is one. Raises the model's error if that is the failure."""
+    def failure(self) -> GrowthTrial | None:
+        """Return the trial that has failed, if there is one. Raises the model's error if that is the failure."""
         if isinstance(self._failure, ModelError):
             raise self._failure
         return self._failure
@@ -165,18 +152,10 @@ class TrialOfGrowth:
             return
         self._tried = growth
         trial = self._try(growth, on_note)
-        if on_note is None or not goes_on():
-            return
-        note = GrowthNote(growth, self._check.system)
-        if trial is not None:
-            has_run = trial.result not in (TrialResult.UNDECIDED, TrialResult.NO_FAILURE)
-            run = answer_of(self._report_of(trial, growth)).pictured_run() if has_run else None
-            if run is not None and trial.result is not TrialResult.VIOLATION:
-                run = evolve(run, is_unconfirmed=True)
-            note = evolve(note, result=trial.result, run=run, possible_end=trial.possible_end)
-        on_note(note)
+        if on_note is not None and goes_on():
+            on_note(GrowthNote(growth, self._check.system, trial))
 
-    def _try(self, growth: Growth, on_note: Callable[[GrowthNote], None] | None) -> BoundTrial | None:
+    def _try(self, growth: Growth, on_note: Callable[[GrowthNote], None] | None) -> GrowthTrial | None:
         check = self._check
         if check.bound | growth.bound == check.bound:
             return None
@@ -205,23 +184,9 @@ class TrialOfGrowth:
                 for verdict in trial.conclusion.verdicts
                 if verdict.has_stalled or needs_endless_traffic(verdict)
             }
+        result = GrowthTrial(growth, trial, self._began)
         if trial.result.is_failure:
-            self._failure = self._report_of(trial, growth)
+            self._failure = result
             self.is_guess = trial.result is not TrialResult.VIOLATION
             self.has_lasting_stall = trial.result is TrialResult.LASTING_STALL
-        return trial
-
-    def _report_of(self, trial: BoundTrial, growth: Growth) -> Report:
-        return Report(
-            trial.check,
-            reported(trial.conclusion.verdicts),
-            trial.search.statistics,
-            is_complete=False,
-            stopped=f"stopped at a failure within {trial.check.bound}, because {growth.name} keeps growing",
-            stopped_by=StopReason.DECIDED,
-            findings=trial.conclusion.findings,
-            growth=growth,
-            search=trial.search,
-            began=self._began,
-            is_trial=True,
-        )
+        return result

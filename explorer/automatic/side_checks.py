@@ -1,8 +1,7 @@
 """Pauses a long search for smaller checks: with fewer faults, and within a bound if a counter keeps growing.
 
-They can only add failures. The automatic search chooses those with fewer faults (``smaller_checks.py``), and their
-violations fill the verdicts that the search has left undecided. A failure within a tried bound has a report of its
-own (``growth_trial.py``).
+They can only add failures. ``frontier/smaller_checks.py`` chooses those with fewer faults, and ``growth_trial.py``
+tries the bound.
 """
 
 import math
@@ -10,21 +9,18 @@ import time
 from collections.abc import Callable, Collection, Mapping
 from functools import cached_property
 
-from attrs import evolve
-
-from everyway.answer.record import is_safety
-from everyway.explorer import Check, Outcome, Statistics, Verdict
+from everyway.explorer.check import Check
 from everyway.explorer.conclusion.fewer_faults import REPAIRS
-from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.growth.probe import GrowthWatch
-from everyway.explorer.resolvers.implicit import is_implicit
+from everyway.explorer.shrinking.violations import SAFETY
+from everyway.explorer.verdict import Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language import System
 from everyway.support.errors import ModelError
 lazy from everyway.explorer.automatic.frontier.smaller_checks import SmallerChecks
 
-from .growth_trial import GrowthNote, TrialOfGrowth, describe_possible_end
-from .report import Report
+from .growth_trial import GrowthNote, TrialOfGrowth
 
 WORK_SHARE = 0.2
 """A check with fewer faults starts only if its limit, with the work of the earlier ones, fits into this share of the
@@ -44,7 +40,7 @@ MIN_STATES = 1_000
 
 
 class SideChecks:
-    """Decides when the smaller checks of one search run, when they end it, and what they add to its report.
+    """Decides when the smaller checks of one search run, and when they end it.
 
     The methods that run checks raise ``KeyboardInterrupt`` after Ctrl-C.
 
@@ -75,7 +71,7 @@ class SideChecks:
         self._needs_one_failure = needs_one_failure
         self._tries_bound = tries_bound
         self._accepts_stall = accepts_stall
-        self._trial = TrialOfGrowth(check, began, accepts_stall=accepts_stall)
+        self.trial = TrialOfGrowth(check, began, accepts_stall=accepts_stall)
         self._tries_faults = tries_faults and _has_fewer_faults(check)
         self._smaller: SmallerChecks | None = None
         self.watch = GrowthWatch()
@@ -86,7 +82,7 @@ class SideChecks:
         return {} if self._smaller is None else self._smaller.violations
 
     @property
-    def _error(self) -> ModelError | None:
+    def error(self) -> ModelError | None:
         """The error of a handler that was found under fewer faults. Any violation takes precedence."""
         return None if self._smaller is None else self._smaller.error
 
@@ -110,22 +106,21 @@ class SideChecks:
             return
         self._try_fewer_faults(WORK_WITHOUT_END)
         if self._tries_bound and not self._is_answered(self.violations):
-            self._trial.run(growth, self._on_growth, self._goes_on)
+            self.trial.run(growth, self._on_growth, self._goes_on)
         elif self._on_growth is not None and self._goes_on():
             self._on_growth(GrowthNote(growth, self._check.system))
 
-    def run_after_limit(self, report: Report) -> None:
+    def run_after_limit(self, states: int, violated: Collection[str]) -> None:
         """Run the remaining checks after the main search has reached its limit on states."""
-        violated = _violated_claims(report)
-        if report.statistics.states >= MIN_STATES:
+        if states >= MIN_STATES:
             self._try_fewer_faults(WORK_WITHOUT_END, violated)
         is_open = not violated and not self._is_answered(self.violations)
         if is_open and self._tries_bound and self.watch.growth is not None:
-            self._trial.run(self.watch.growth, None, self._goes_on)
+            self.trial.run(self.watch.growth, None, self._goes_on)
 
     def _try_fewer_faults(self, total_work: float, violated: Collection[str] = ()) -> None:
         def is_open() -> bool:
-            return not (self._trial.has_failed or self._is_answered({*violated, *self.violations}))
+            return not (self.trial.has_failed or self._is_answered({*violated, *self.violations}))
 
         if not (self._tries_faults and total_work >= FIRST_WORK and is_open()):
             return
@@ -160,7 +155,7 @@ class SideChecks:
         counts and its shortest runs. A guess never ends a search whose limit on states the user has raised,
         unless it is a stall that the caller expects.
         """
-        trial = self._trial
+        trial = self.trial
         if self._accepts_stall and trial.has_lasting_stall:
             return True
         has_guess = trial.has_failed and trial.is_guess
@@ -173,18 +168,18 @@ class SideChecks:
                 {*self.violations, *trial.failed_claims}
             )
         if not self.violations:
-            return self._error is not None and (self._needs_one_failure or self.is_one_violation_enough())
+            return self.error is not None and (self._needs_one_failure or self.is_one_violation_enough())
         is_answered = self._is_answered({*violated, *self.violations})
         if self._needs_one_failure:
             return is_answered
         # The main search decides progress only on its complete graph, which is still built if the model is finite.
         return self.is_one_violation_enough() or (
-            is_answered and all(map(is_safety, self.violations.values()))
+            is_answered and all(one.property.kind in SAFETY for one in self.violations.values())
         )
 
     def gives_up(self, work: float) -> bool:
         """Return whether the main search ends undecided after some work, because a stall is likely to be endless."""
-        is_limited = self._trial.possible_end is not None and not self._check.limits.allows_more_states
+        is_limited = self.trial.possible_end is not None and not self._check.limits.allows_more_states
         return is_limited and work >= MAX_WORK_WITH_OPEN_STALL
 
     def _goes_on(self) -> bool:
@@ -193,58 +188,10 @@ class SideChecks:
     def _is_answered(self, violated: Collection[str]) -> bool:
         """Return whether the caller needs no further violation."""
         if self._needs_one_failure:
-            return bool(violated) or self._error is not None
+            return bool(violated) or self.error is not None
         return bool(violated) and not _open_promises(self._check, violated)
 
-    # The result.
-
-    def added_to(self, report: Report) -> Report:
-        """Return the report of an incomplete search with the failures and stalls that were found beside it.
-
-        Raises ``ModelError`` if the only failure is an error of the model.
-        """
-        trial = self._trial
-        adds_failure = not self.violations or not trial.failed_claims <= self.violations.keys()
-        if adds_failure and not _violated_claims(report) and (failure := trial.failure()) is not None:
-            within_bound = self._filled(failure)
-            if self.violations.keys() <= _violated_claims(within_bound):
-                return within_bound
-        report = self._filled(report)
-        if _violated_claims(report):
-            return report
-        if self._error is not None and report.outcome is Outcome.UNKNOWN:
-            raise self._error
-        if report.stopped_by == StopReason.MAX_WORK and trial.possible_end is not None:
-            stopped = f"{report.stopped}{describe_possible_end(trial.possible_end)}"
-            report = evolve(report, stopped=stopped, growth=self.watch.growth)
-        return evolve(report, verdicts=tuple(map(trial.with_stall, report.verdicts)))
-
-    def failure(self) -> Report | None:
-        """Like ``added_to``, for a search that has no report of its own. Return None if nothing has failed."""
-        if verdicts := tuple(self.violations.values()):
-            return Report(
-                self._check, verdicts, Statistics(), is_complete=False, stopped_by=StopReason.DECIDED
-            )
-        if self._error is not None and not self._trial.has_failed:
-            raise self._error
-        return self._trial.failure()
-
-    def _filled(self, report: Report) -> Report:
-        """Fill in the undecided verdicts of a report. It omits the implicit promises that are undecided."""
-        found = {}
-        for verdict in self.violations.values():
-            if (own := self._as_run_of(report.check, verdict)) is not None:
-                found[own.property.name] = own
-        if not found:
-            return report
-        verdicts = []
-        for verdict in report.verdicts:
-            replacement = found.pop(verdict.property.name, verdict)
-            verdicts.append(replacement if verdict.outcome is Outcome.UNKNOWN else verdict)
-        verdicts += [verdict for verdict in found.values() if is_implicit(verdict.property)]
-        return evolve(report, verdicts=tuple(verdicts))
-
-    def _as_run_of(self, check: Check, verdict: Verdict) -> Verdict | None:
+    def as_run_of(self, check: Check, verdict: Verdict) -> Verdict | None:
         """Replay a violation once more if the reported check has another bound, or more copies."""
         if check.system is self._check.system:
             return verdict
@@ -274,7 +221,3 @@ def _open_promises(check: Check, violated: Collection[str]) -> list[Property]:
         for prop in check.properties
         if prop.kind is not PropertyKind.POSSIBLE and claim_of(prop) not in violated
     ]
-
-
-def _violated_claims(report: Report) -> set[str]:
-    return {claim_of(verdict.property) for verdict in report.verdicts if verdict.outcome is Outcome.VIOLATED}
