@@ -54,7 +54,10 @@ def model_of(system: TransitionSystem) -> Any:
 
 
 def is_library_model(system: TransitionSystem) -> bool:
-    """Return whether a model ships with everyway. That changes how results are presented, but never a search."""
+    """Return whether a model ships with everyway.
+
+    That changes how results are presented, and skips the search for dead parts, which the library's tests run instead.
+    """
     return type(model_of(system)).__module__.startswith("everyway.")
 
 

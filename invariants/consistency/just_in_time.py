@@ -144,7 +144,7 @@ class JustInTime:
 
 
 def _ends(operations: Sequence[Operation], classes: Sequence[int], deadline: float) -> list[End]:
-    """Return the returns of the operations in order."""
+    """Return the response events of the operations, in order."""
     begins = [(one.invoked, 0, k) for k, one in enumerate(operations)]
     returns = [(one.returned, 1, k) for k, one in enumerate(operations) if one.returned is not None]
     order = {k: position for position, (_, _, k) in enumerate(sorted(returns))}

@@ -134,7 +134,7 @@ class _Prover:
             return evolve(self._audited(old), is_repeated=True)
         is_constant = not self._system.actions  # nothing that the goals read ever changes
         if is_constant or len(self._promises) > 1:  # hints may leave nothing to search for
-            # Counting makes a query hard, so each goal is first tried without the others that count.
+            # First try each goal without assuming the goals that contain `count`, which make a query hard.
             plain = [
                 goal for goal in self._system.goals if all(term.op != "count" for term in subterms(goal))
             ]

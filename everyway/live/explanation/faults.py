@@ -55,7 +55,7 @@ def _repeated_write(
 
 
 def _interrupted(crash: int, events: Sequence[LiveEvent], own: Sequence[Operation]) -> Iterator[Candidate]:
-    """Yield a crash after each of the last writes that last."""
+    """Yield a candidate cause for each of the last committed writes before the crash."""
     starts = [n for n, one in enumerate(events[:crash], 1) if one.option.move is Move.RESTART]
     before = [one for one in own if max(starts, default=0) < one.step < crash and one.has_effect]
     for write in [one for one in before if one.committed][-MAX_WRITES_BEFORE_CRASH:]:

@@ -18,7 +18,7 @@ class Layout:
     """An export of a log service. Its values are paths, as for ``--field``."""
 
     line: str
-    """Where the program's lines are."""
+    """The path of the field that holds the original log line."""
     marks: tuple[str, ...] = ()
     """Paths that every such object has; they tell it from a program's own record."""
     time: str = "timestamp"
