@@ -77,7 +77,6 @@ PICTURES = {
     ),
     "lease-pause": "check lease-lock --variant timed-no-fencing --pauses 1 -p no-stale-write",
     "proof-adopt-any": "prove paxos --variant adopt-any",
-    "row": "check backend.py:Row --max-states 1000",
     "cron": "check examples/cron/cron.py --crashes 0",
     "late-close": "check disks.py:Sessions --crashes 0",
     "cache": "check backend.py:Cache --max-states 1000",

@@ -57,7 +57,7 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
     [
         ("README.md", 1),
         ("docs/learn/testing.md", 2),
-        ("docs/how-to/checks.md", 1),
+        ("docs/how-to/checks.md", 0),
         ("docs/learn/tutorial.md", 1),
         ("docs/reference/api.md", 0),
         ("docs/reference/library.md", 0),
@@ -126,12 +126,10 @@ def test_the_payment_of_the_page_on_calls_charges_twice_without_a_key(faults: Fa
     assert {verdict.property.name for verdict in broken} >= {"charged once", "honest decline"}
 
 
-def test_each_backend_pattern_has_its_bug_and_its_fix() -> None:
-    with saved_as_module((ROOT / "docs" / "how-to/backend.md").read_text(encoding="utf-8")) as module:
-        for buggy in (module.Row, module.Cache):
-            assert check(buggy()).outcome is Outcome.VIOLATED
-        for fixed in (module.AddingRow, module.TokenCache):
-            assert check(fixed()).outcome is Outcome.HOLDS
+def test_the_cache_of_the_backend_patterns_has_its_bug_and_its_fix() -> None:
+    with saved_as_module(read_page("how-to/backend.md")) as module:
+        assert check(module.Cache()).outcome is Outcome.VIOLATED
+        assert check(module.TokenCache()).outcome is Outcome.HOLDS
 
 
 @pytest.mark.parametrize(
@@ -264,6 +262,7 @@ def test_every_link_has_a_target() -> None:
         *(ROOT / "docs").rglob("*.md"),
         *(ROOT / "benchmarks").glob("*.md"),
         *ROOT.glob("*/README.md"),
+        *ROOT.glob("explorer/*/**/README.md"),
     ]:
         text = document.read_text(encoding="utf-8")
         for target, fragment in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", text):

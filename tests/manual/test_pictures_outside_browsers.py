@@ -19,7 +19,7 @@ from everyway.counterexamples.wording.metrics import text_width
 PICTURES = Path(__file__).parents[2] / "docs/pictures"
 ONE_OF_EACH_KIND = [
     "2pc-blocking",
-    "row",
+    "cache",
     "2pc-roles",
     "2pc-states",
     "3pc-states",

@@ -9,7 +9,7 @@ Its terms:
   one such fault, or else its entry in a row. It is *open* while it has no verdict.
 - A *standing* is what is known about one promise: its row, its violations and its doubts (``explorer/conclusion/``).
 
-Each part imports only those above it. ``docs/internals/planner.md`` says where a new stage, axis or rule goes.
+Each part imports only those above it. ``README.md`` says where a new stage, axis or rule goes.
 
 - ``space/``: the configurations at which a model can be checked, and which results carry over between them.
 - ``checks/``: runs one check, in any process, and counts its work.
