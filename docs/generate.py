@@ -14,6 +14,7 @@ import re
 import subprocess
 import sys
 import tempfile
+import textwrap
 from contextlib import chdir
 from pathlib import Path
 
@@ -26,7 +27,6 @@ from everyway.docs import state_counts
 from everyway.docs.library_page import library_page
 from everyway.docs.listings import stages
 from everyway.docs.options_page import options_page
-from everyway.docs.tables import table
 from everyway.reports.wording import summaries
 from everyway.support.catalogue import PLACES, SUMMARIES
 
@@ -45,14 +45,15 @@ def claims_page() -> str:
     ]
     disputed = [claim for claim in CLAIMS if claim.ruling in (Ruling.FALSE, Ruling.CONDITIONAL)]
     for system in dict.fromkeys(claim.system for claim in disputed):
-        rows = [_claim_row(claim) for claim in disputed if claim.system == system]
-        blocks += [f"## {SYSTEMS[system]}", table(("claim", "ruling", "`everyway claims ...`"), rows)]
+        items = [_claim_item(claim) for claim in disputed if claim.system == system]
+        blocks += [f"## {SYSTEMS[system]}", "\n".join(items)]
     blocks.append("`everyway/claims/references.py` has the titles of the papers that the command cites.")
     return "\n\n".join(blocks) + "\n"
 
 
-def _claim_row(claim: Claim) -> tuple[str, str, str]:
-    return claim.sentence, f"**{claim.ruling.value}**: {claim.why}", f"`{claim.id}`"
+def _claim_item(claim: Claim) -> str:
+    text = f"- `{claim.id}`: {claim.sentence} **{claim.ruling.value.capitalize()}.** {claim.why}"
+    return textwrap.fill(text, 120, subsequent_indent="  ", break_on_hyphens=False)
 
 
 def _pictures_of_lessons() -> dict[str, str]:
