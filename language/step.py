@@ -61,6 +61,8 @@ class Step:
     """The change to the timers of a ``Server``."""
     only_sends: bool = False
     """Whether the step began with the node's ``send``, ``call`` or ``answer``, rather than ``become`` or ``stay``."""
+    is_fair_per_message: bool = False
+    """For a step of a ``Server``: see ``Action.is_fair_per_message``."""
 
     def send(self, to: NodeId | Iterable[NodeId], message: Any) -> Step:
         """Also send ``message`` to one or more nodes.

@@ -1,7 +1,8 @@
 """Production code as nodes of a model: ``async def`` functions, their SQL, and fakes of the services that they call.
 
 ``process`` runs functions on request, ``client`` and ``worker`` run functions that start by themselves, and ``service``
-wraps an object with plain methods. These nodes call each other like any ``Process``.
+wraps an object with plain methods. ``queue`` is the one ready-made part. These nodes call each other like any
+``Process``.
 
 The state of a process is stored as its history of events (``program.py``), and ``runner.py`` computes the possible next
 steps. ``docs/applications/check-your-code.md`` is the manual.
@@ -23,11 +24,24 @@ from everyway.inspection import interpreter
 
 from .choices import pick
 from .databases.database import sqlite
+from .message_queue import Queued, queue
 from .postgres import postgres
 from .process import client, no_mistakes, process, worker
 from .retrying import retry
 from .service import service
 
-__all__ = ["client", "no_mistakes", "pick", "postgres", "process", "retry", "service", "sqlite", "worker"]
+__all__ = [
+    "Queued",
+    "client",
+    "no_mistakes",
+    "pick",
+    "postgres",
+    "process",
+    "queue",
+    "retry",
+    "service",
+    "sqlite",
+    "worker",
+]
 
 interpreter.require({**interpreter.FOR_TRACING, **interpreter.FOR_ASYNCIO})

@@ -58,10 +58,12 @@ class Coverage:
         """Record that a history could not be replayed in a fresh interpreter."""
         self._skipped_replays[reason] = None
 
-    def clause_notices(self, id: NodeId, nodes: Mapping[NodeId, Node], *, are_refuted: bool) -> list[Finding]:
+    def clause_notices(
+        self, id: NodeId, nodes: Mapping[NodeId, Node], *, has_retries: bool, are_refuted: bool
+    ) -> list[Finding]:
         """Return the notices about clauses for a library's error that stand, or else those that a run has refuted."""
         code = (one for node in nodes.values() for one in node._runs())
-        notices = self._library_errors.notices(id, code, has_timers=self.has_timers)
+        notices = self._library_errors.notices(id, code, has_timers=self.has_timers, has_retries=has_retries)
         return [notice for notice, is_refuted in notices.items() if is_refuted == are_refuted]
 
     def findings(self, id: NodeId) -> Iterator[Finding]:

@@ -44,7 +44,9 @@ class LibraryErrors:
         self._clauses.update(clauses)
         self._raised.update(raised)
 
-    def notices(self, id: NodeId, code: Iterable[Any], *, has_timers: bool) -> dict[Finding, bool]:
+    def notices(
+        self, id: NodeId, code: Iterable[Any], *, has_timers: bool, has_retries: bool
+    ) -> dict[Finding, bool]:
         """Return a notice for each such class of a clause, and whether a run has refuted it.
 
         A clause that a fault or a timeout can reach needs none.
@@ -53,11 +55,12 @@ class LibraryErrors:
             id: the node.
             code: the functions and classes that all nodes run.
             has_timers: whether the node has ever started a timer.
+            has_retries: whether any node is ``retrying``, which gives its calls a time limit.
         """
         if not self._clauses:
             return {}
         used = {name for one in ModelCode(list(code)).functions for name in _called_or_raised(one.__code__)}
-        if used & _TIME_LIMITS:
+        if has_retries or used & _TIME_LIMITS:
             used.add(TimeoutError.__name__)
         may_time_out = has_timers and TimeoutError.__name__ in used
         of_faults = (ConnectionError, TimeoutError) if may_time_out else (ConnectionError,)

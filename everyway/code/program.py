@@ -13,6 +13,7 @@ from everyway.language import NodeId
 from everyway.language.purity.model_code import ModelCode
 
 from .messages import Request
+from .retrying import RetryPolicy
 from .state.memory import Memory
 from .state.snapshot import ValueSnapshot
 
@@ -97,12 +98,18 @@ class Program:
         functions: the functions by name, or the methods of the class ``make``.
         make: a class of which each process has one instance.
         given: keyword arguments for the functions or the class: other nodes, and objects that all requests share.
+        retries: the limits of a ``retry`` around each call to another node, if there is one.
     """
 
     def __init__(
-        self, functions: Mapping[str, Callable[..., Any]], make: type | None, given: Mapping[str, Any]
+        self,
+        functions: Mapping[str, Callable[..., Any]],
+        make: type | None,
+        given: Mapping[str, Any],
+        retries: RetryPolicy | None = None,
     ) -> None:
         self.functions, self.make, self.given = functions, make, given
+        self.retries = retries
         takers = [make] if make else functions.values()
         self.parameters = frozenset[str]().union(*map(parameters_of, takers))
         self.replaced = given.keys() - self.parameters
@@ -124,7 +131,7 @@ class Program:
         self._equal: list[Program] = [self]
 
     def __reduce__(self) -> Any:
-        return Program, (self.functions, self.make, self.given)
+        return Program, (self.functions, self.make, self.given, self.retries)
 
     def __hash__(self) -> int:
         return hash(tuple(self.functions))

@@ -7,8 +7,22 @@ import sys
 from collections.abc import Awaitable, Callable
 from typing import Literal, NoReturn
 
+from attrs import frozen
+
 from everyway.inspection.places import calling_place
-from everyway.language import ModelError
+from everyway.language import ModelError, UsageError
+
+
+@frozen
+class RetryPolicy:
+    """The limits of ``retry`` for all calls of a node. Raises ``UsageError`` if they are invalid."""
+
+    attempts: int | Literal["any"]
+    within: float
+
+    def __attrs_post_init__(self) -> None:
+        if problem := _problem_with_limits(self.attempts, self.within):
+            raise UsageError(f"retrying cannot take {problem}")
 
 
 async def retry[T](
@@ -18,6 +32,7 @@ async def retry[T](
     within: float = 5,
 ) -> T:
     """Return ``await call(*arguments)``, and repeat the call after a ``TimeoutError`` or a ``ConnectionError``.
+    A node's ``.retrying(attempts, within)`` does so for all its calls; for a ``process``, both default to 2.
 
     An attempt that has failed may still take effect, even after a later one.
 
@@ -48,10 +63,17 @@ def _check_arguments(call: object, attempts: object, within: object) -> None:
         _refuse(f"a call of {name}, which can be awaited only once.\nWrite retry({name}, ARGUMENT, ...).")
     if not callable(call):
         _refuse(f"{call!r}, which is no function.\nWrite retry(node.method, ARGUMENT, ...).")
+    if problem := _problem_with_limits(attempts, within):
+        _refuse(problem)
+
+
+def _problem_with_limits(attempts: object, within: object) -> str:
+    """Return the invalid argument with advice, or "" if both are valid."""
     if attempts != "any" and not (type(attempts) is int and attempts > 0):
-        _refuse(f'attempts={attempts!r}.\nGive a positive integer or "any".')
+        return f'attempts={attempts!r}.\nGive a positive integer or "any".'
     if isinstance(within, bool) or not (isinstance(within, int | float) and 0 < within < math.inf):
-        _refuse(f"within={within!r}.\nGive a positive number of seconds, such as within=5.")
+        return f"within={within!r}.\nGive a positive number of seconds, such as within=5."
+    return ""
 
 
 def _refuse(argument: str) -> NoReturn:

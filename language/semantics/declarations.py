@@ -25,10 +25,10 @@ MAX_NODES = 1_000
 
 
 @about_member("nodes")
-def read_starts(protocol: Protocol) -> list[dict[NodeId, Node]]:
+def read_starts(protocol: Protocol, copy_bound: int = 1) -> list[dict[NodeId, Node]]:
     """Return the nodes of each initial state, with their ids set."""
     _refuse_huge_size(protocol)
-    starts = [_name_nodes(protocol, start) for start in _starts(protocol)]
+    starts = [_name_nodes(protocol, start, copy_bound) for start in _starts(protocol)]
     first = starts[0]
     names = tuple(first)
     for start in starts:
@@ -74,7 +74,7 @@ def _starts(protocol: Protocol) -> list[Mapping[NodeId, Node]]:
     return starts
 
 
-def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId, Node]:
+def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node], copy_bound: int) -> dict[NodeId, Node]:
     if len(start) > MAX_NODES:
         raise UsageError(
             f"{title_of(protocol)} has {len(start):,} nodes, but the limit is {MAX_NODES:,}. Choose a smaller size."
@@ -110,7 +110,7 @@ def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId
             )
         named[name] = with_fields(with_interned_functions(node), {"id": name})
         check_hashable(named[name], lambda: place)  # noqa: B023  called at once
-    return {name: node._among(named.values()) for name, node in named.items()}
+    return {name: node._in_system(named, copy_bound) for name, node in named.items()}
 
 
 @about_member("in_flight")

@@ -1,14 +1,16 @@
 """``retry`` repeats a call that times out or loses its connection, and refuses wrong arguments."""
 
 import asyncio
+import re
 from functools import partial
 
 import pytest
 from shop import Nodes, Shop, Trade, ends
 from testkit.faulty_models import counterexample
 
-from everyway import ModelError, always, check
-from everyway.code import retry, service, worker
+from everyway import Faults, ModelError, System, UsageError, always, check
+from everyway.code import client, process, queue, retry, service, worker
+from everyway.explorer import Exploration
 
 
 def test_a_call_is_repeated_as_often_as_allowed():
@@ -99,3 +101,71 @@ def test_only_a_timer_that_is_not_due_is_called_early():
     assert "the simultaneous timeout of job" in causes(30)
     assert "early" not in causes(30)
     assert "the early timeout of job" in causes(31, premature=1)
+
+
+def worlds_of(nodes, **faults):
+    return Exploration(System(Nodes(lambda: nodes), Faults(**faults))).run().states
+
+
+async def sell(shop):
+    return await shop.sell()
+
+
+@pytest.mark.parametrize("limits", [{}, {"attempts": 2}, {"attempts": 1, "within": 1}])
+def test_a_retrying_client_has_the_outcomes_of_a_retry_around_each_call(limits):
+    async def buy(shop):
+        return await retry(shop.sell, **limits)
+
+    worlds = worlds_of(
+        {"ann": client(sell, shop="shop").retrying(**limits), "shop": service(Shop())}, losses=2
+    )
+    outcomes = {
+        (world["ann"].results["sell"], world["shop"].sold) for world in worlds if world["ann"].results
+    }
+    assert outcomes == ends(buy, losses=2)
+
+
+def test_a_retrying_process_gives_up_before_a_queue_delivers_again():
+    nodes = {
+        "ann": client(sell, shop="broker"),
+        "broker": queue("agent", repeats=0),
+        "agent": process(sell, shop="shop").retrying(),
+        "shop": service(Shop()),
+    }
+    labels = {
+        re.sub(r" at line \d+", "", str(world["agent"])) for world in worlds_of(nodes, crashes="1:shop")
+    }
+    assert labels == {"-", "sell"}  # never "sell (2 tasks)"
+
+
+def test_a_retrying_process_outlasts_one_loss():
+    nodes = {
+        "ann": client(sell, shop="agent"),
+        "agent": process(sell, shop="shop").retrying(),
+        "shop": service(Shop()),
+    }
+    assert {world["ann"].results["sell"] for world in worlds_of(nodes, losses="1:shop")} == {..., 1, 2}
+    assert TimeoutError in {world["ann"].results["sell"] for world in worlds_of(nodes, losses="2:shop")}
+
+
+def test_a_clause_for_the_timeout_of_a_retrying_node_is_not_reported_as_unreachable():
+    async def buy(shop):
+        try:
+            await shop.sell()
+        except TimeoutError:
+            return "later"
+
+    def codes(customer):
+        model = Nodes(lambda: {"ann": customer, "shop": service(Shop())})
+        report = check(model, always(lambda world: world["shop"].sold < 2, name="p"), crashes=0)
+        return [finding.code for finding in report.findings]
+
+    assert codes(client(buy, shop="shop")) == ["error-never-raised"]
+    assert codes(client(buy, shop="shop").retrying(attempts=2)) == []
+
+
+@pytest.mark.parametrize("limits", [{"attempts": 0}, {"attempts": True}, {"within": "5s"}, {"within": 0}])
+def test_retrying_refuses_invalid_limits(limits):
+    [(name, value)] = limits.items()
+    with pytest.raises(UsageError, match=f"retrying cannot take {name}={value!r}"):
+        process(sell, shop="shop").retrying(**limits)

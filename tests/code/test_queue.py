@@ -1,0 +1,270 @@
+"""``queue`` allows what a real broker allows, and no more."""
+
+import asyncio
+from functools import partial
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Fairness,
+    Faults,
+    Message,
+    ModelError,
+    Node,
+    Process,
+    Protocol,
+    System,
+    UsageError,
+    always,
+    check,
+    choice,
+    durable,
+    eventually_always,
+    on,
+)
+from everyway.code import Queued, client, process, queue, service
+from everyway.explorer import Exploration
+from everyway.testing import assert_holds, assert_violated
+
+pytestmark = pytest.mark.all_rules
+
+
+def model(**nodes):
+    class Model(Protocol):
+        fairness = Fairness(restarts="weak", heals="weak")
+
+        def nodes(self):
+            return nodes
+
+    return Model()
+
+
+class Log:
+    entries = ()
+
+    def add(self, entry):
+        self.entries += (entry,)
+
+
+class Inbox:
+    """An idempotent consumer, which rejects some messages."""
+
+    seen = frozenset()
+
+    def handle(self, item):
+        if item.startswith("poison"):
+            raise ValueError(item)
+        self.seen |= {item}
+
+
+async def send(broker, items):
+    for item in items:
+        await broker.handle(item)
+
+
+def sender_of(*items):
+    return client(partial(send, items=items), broker="broker")
+
+
+async def handle(item, log, seconds=0):
+    await log.add(item)
+    if seconds:
+        await asyncio.sleep(seconds)
+    if item == "poison":
+        raise ValueError(item)
+
+
+def logged(*items, consumers="c", seconds=0, **options):
+    """Return a model whose consumers log each delivery."""
+    consumer = process(partial(handle, seconds=seconds), log="log")
+    return model(
+        sender=sender_of(*items),
+        broker=queue(*consumers, **options),
+        **dict.fromkeys(consumers, consumer),
+        log=service(Log),
+    )
+
+
+def worlds_of(protocol, copies=None, **faults):
+    return Exploration(System(protocol, Faults(**faults), copies=copies)).run().states
+
+
+def final_logs(protocol, **faults):
+    return {
+        world["log"].entries
+        for world in worlds_of(protocol, **faults)
+        if world["sender"].results and not world["broker"].pending
+    }
+
+
+@pytest.mark.parametrize(
+    ("options", "logs"),
+    [
+        ({"repeats": 0, "ordered": True}, {"ab"}),
+        ({"repeats": 0}, {"ab", "ba"}),
+        ({"ordered": True}, {"ab", "aab", "abb"}),
+        ({}, {"ab", "ba", "aab", "aba", "baa", "abb", "bab", "bba"}),
+    ],
+)
+def test_it_reorders_and_repeats_without_any_fault(options, logs):
+    assert set(map("".join, final_logs(logged("a", "b", **options)))) == logs
+
+
+@pytest.mark.parametrize(("visibility", "entries", "dead"), [(5, ("a", "a"), ("a",)), (7, ("a",), ())])
+def test_a_consumer_that_is_slower_than_the_visibility_timeout_gets_the_message_again(
+    visibility, entries, dead
+):
+    @eventually_always
+    def ends(world):
+        return (world["log"].entries, world["broker"].dead) == (entries, dead)
+
+    assert_holds(logged("a", seconds=6, repeats=0, max_deliveries=2, visibility=visibility), ends, crashes=0)
+
+
+@pytest.mark.parametrize("redrives", [0, 1])
+def test_a_failing_message_becomes_a_dead_letter(redrives):
+    @eventually_always
+    def parked(world):
+        found = sorted(world["log"].entries), world["broker"].dead, world["broker"].pending
+        return found == (["good", *["poison"] * 2 * (1 + redrives)], ("poison",), ())
+
+    assert_holds(logged("poison", "good", max_deliveries=2, repeats=0, redrives=redrives), parked, crashes=0)
+
+
+@eventually_always
+def handled(world):
+    return "a" in world["log"].entries
+
+
+def test_a_message_outlives_a_crash_of_its_consumer():
+    assert_holds(logged("a", repeats=0), handled, crashes="1:c", restarts=1)
+    assert final_logs(logged("a", repeats=0), crashes="1:c", restarts=1) == {("a",), ("a", "a")}
+
+
+@pytest.mark.filterwarnings("ignore:.*the equal requests")
+@pytest.mark.parametrize("max_deliveries", [2, None])
+def test_a_consumer_that_stays_down_does_not_keep_a_message_from_the_others(max_deliveries):
+    assert_holds(
+        logged("a", consumers="cd", max_deliveries=max_deliveries, repeats=0), handled, crashes="1:c"
+    )
+
+
+def test_a_slow_consumer_may_get_its_message_again_although_another_is_idle():
+    worlds = worlds_of(logged("a", consumers="cd", seconds=6, repeats=0, max_deliveries=3))
+    assert any("2 tasks" in str(world["c"]) for world in worlds)
+
+
+@pytest.mark.parametrize(
+    ("consumers", "poison", "ordered", "assertion"),
+    [
+        ("c", ["poison"], False, assert_holds),
+        ("cd", ["poison 1", "poison 2"], False, assert_holds),
+        ("c", ["poison"], True, assert_violated),
+    ],
+)
+def test_a_poison_message_blocks_the_others_only_in_an_ordered_queue(consumers, poison, ordered, assertion):
+    @eventually_always
+    def arrives(world):
+        return any("good" in world[name].seen for name in consumers)
+
+    broker = queue(*consumers, ordered=ordered, repeats=0)
+    inboxes = dict.fromkeys(consumers, service(Inbox))
+    assertion(model(sender=sender_of(*poison, "good"), broker=broker, **inboxes), arrives, crashes=0)
+
+
+def test_equal_messages_that_are_sent_on_purpose_all_arrive():
+    assert final_logs(logged(*"aaaa", repeats=0)) == {tuple("aaaa")}
+
+
+@pytest.mark.parametrize(("copies", "most"), [(None, 4), (4, 5)])
+def test_the_copies_from_an_endless_retry_are_limited_and_the_report_says_so(copies, most):
+    protocol = model(sender=sender_of("a").retrying(), broker=queue("c", repeats=0), c=service(Inbox))
+    assert max(len(world["broker"].pending) for world in worlds_of(protocol, copies, losses="any")) == most
+    report = check(
+        protocol, always(lambda world: world["c"].seen <= {"a"}, name="p"), losses="any", copies=copies
+    )
+    assert "requests-merged" in [finding.code for finding in report.findings]
+
+
+class Job(Message): ...
+
+
+class Done(Message): ...
+
+
+@frozen
+class Caller(Process):
+    phase: str = durable("new")
+
+    @choice
+    def publish(self):
+        if self.phase == "new":
+            return self.become(phase="sent").call("broker", Job())
+
+    @on(Queued)
+    def note_stored(self):
+        return self.become(phase="stored")
+
+
+@frozen
+class Sender(Node):
+    phase: str = durable("new")
+
+    @choice
+    def publish(self):
+        if self.phase == "new":
+            return self.become(phase="stored").send("broker", Job())
+
+
+@frozen
+class Consumer(Process):
+    runs: int = durable(0)
+
+    @on(Job)
+    def run(self):
+        return self.become(runs=self.runs + 1).answer(Done())
+
+
+@pytest.mark.parametrize("sender", [Caller(), Sender()])
+def test_a_node_model_uses_it_with_its_own_messages(sender):
+    @eventually_always
+    def runs_once(world):
+        return (world["sender"].phase, world["c"].runs) == ("stored", 1)
+
+    assert_violated(model(sender=sender, broker=queue("c"), c=Consumer()), runs_once, crashes=0)
+    assert_holds(model(sender=sender, broker=queue("c", repeats=0), c=Consumer()), runs_once, crashes=0)
+
+
+@pytest.mark.parametrize(
+    ("consumers", "options", "problem"),
+    [
+        ((), {}, "needs the names of its consumers"),
+        ((["c", "d"],), {}, r"the name of each consumer, .* not \['c', 'd'\]"),
+        ((Consumer(),), {}, "the name of each consumer, .* not a node"),
+        (("c", "c"), {}, "the consumer 'c' twice"),
+        (("c",), {"max_deliveries": 0}, "max_deliveries=0"),
+        (("c",), {"visibility": "5s"}, "visibility='5s'"),
+        (("c",), {"visibility": True}, "visibility=True"),
+        (("c",), {"ordered": "yes"}, "ordered='yes'"),
+        (("c",), {"repeats": -1}, "repeats=-1"),
+        (("c",), {"redrives": "any"}, "redrives='any'"),
+        (("c",), {"redrives": 1}, "Also give max_deliveries"),
+    ],
+)
+def test_invalid_arguments_are_refused(consumers, options, problem):
+    with pytest.raises(UsageError, match=problem):
+        queue(*consumers, **options)
+
+
+@pytest.mark.parametrize(
+    ("name", "problem"),
+    [
+        ("consumr", "no such node. Did you mean 'consumer'"),
+        ("broker", "the queue itself"),
+        ("sender", "must be derived from Process"),
+    ],
+)
+def test_a_consumer_must_be_another_node_that_can_answer(name, problem):
+    with pytest.raises(ModelError, match=f"the queue 'broker' has the consumer '{name}', .*{problem}"):
+        System(model(sender=Sender(), broker=queue(name), consumer=Consumer()))
