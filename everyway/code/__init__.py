@@ -44,4 +44,4 @@ __all__ = [
     "worker",
 ]
 
-interpreter.require({**interpreter.FOR_TRACING, **interpreter.FOR_ASYNCIO})
+interpreter.require({**interpreter.FOR_TRACING, **interpreter.FOR_MONITORING, **interpreter.FOR_ASYNCIO})

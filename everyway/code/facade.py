@@ -17,6 +17,8 @@ _PROMISE_PACKAGES = ("everyway.invariants.", "everyway.models.")
 """The library's promises read the user's attributes, but need each node's own ``id``."""
 _SELECTS_BY_CLASS = frozenset({"everyway.language.world", "everyway.language.recording"})
 """The modules that implement ``world.nodes(Fake)``."""
+_INTERNAL_NAMES = frozenset({"_attrs_cached_hash", "_watch"})
+"""The most frequent reads. No model makes them, so the reader's frame is not inspected."""
 
 
 class Facade:
@@ -35,10 +37,11 @@ class Facade:
     if not TYPE_CHECKING:  # type checkers would otherwise accept any attribute
 
         def __getattribute__(self, name):
-            reader = sys._getframe(1)
-            is_model = _may_be_model(reader.f_globals.get("__name__"), name) and _is_model(reader, name)
-            if is_model and getattr(self, "id", ""):
-                return type(self)._read(self, name)
+            if name not in _INTERNAL_NAMES:
+                reader = sys._getframe(1)
+                is_model = _may_be_model(reader.f_globals.get("__name__"), name) and _is_model(reader, name)
+                if is_model and getattr(self, "id", ""):
+                    return type(self)._read(self, name)
             return object.__getattribute__(self, name)
 
         def __getattr__(self, name):

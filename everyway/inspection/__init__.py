@@ -10,6 +10,7 @@ Each of these ideas has one owner:
 - Whether code is the user's: ``ownership.py``, which decides by the location of the file.
 - What a function refers to or imports, and what an object holds: ``references.py`` and ``attributes.py``.
 - What a suspended generator or coroutine holds: ``frames.py``.
+- The calls and exceptions of running code: ``monitoring.py``.
 - Setting aside the running event loop and its task: ``outer_loop.py``.
 - What everyway assumes about CPython: ``interpreter.py``. Importing this package tests that.
 - Whether the user's files mention a name: ``mentions.py``.

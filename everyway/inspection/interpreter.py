@@ -17,7 +17,7 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from contextvars import ContextVar
 from functools import lru_cache, partial
-from types import FrameType, MappingProxyType, coroutine
+from types import BuiltinFunctionType, FrameType, MappingProxyType, coroutine
 from typing import Any
 lazy import asyncio
 
@@ -34,6 +34,7 @@ from .references import (
     numbers_in,
     references_of,
 )
+lazy from .monitoring import reported_to
 lazy from .outer_loop import OuterLoop
 
 _BYTECODE_SAMPLE = """
@@ -47,6 +48,14 @@ def sample(item, other):
     def inner():
         nonlocal decoder
         decoder = None
+"""
+_MONITORING_SAMPLE = """
+def sample():
+    try:
+        yield [].copy()
+        yield
+    except KeyError:
+        divmod(1, 0)
 """
 
 
@@ -243,6 +252,40 @@ def _reports_events() -> bool:
     return has_native_calls and {"call", "line", "opcode", "exception", "RETURN_VALUE"} <= events
 
 
+class _EventLog:
+    """A listener of ``monitoring.py`` that records the events of the function ``sample``."""
+
+    def __init__(self) -> None:
+        self.events: list[object] = []
+
+    def on_call(self, frame: FrameType) -> None:
+        if frame.f_code.co_name == "sample":
+            self.events.append("call")
+
+    def on_native_call(self, frame: FrameType, function: BuiltinFunctionType) -> None:
+        if frame.f_code.co_name == "sample":
+            self.events.append(function.__name__)
+
+    def on_exception(self, frame: FrameType, error: BaseException) -> None:
+        if error.__traceback__ is not None and error.__traceback__.tb_frame is frame:
+            self.events.append(type(error))
+
+
+def _monitors_events() -> bool:
+    namespace: dict[str, Any] = {"__name__": "sample"}
+    exec(_MONITORING_SAMPLE, namespace)
+    log, generator = _EventLog(), namespace["sample"]()
+
+    def run() -> None:
+        with reported_to(log), suppress(ZeroDivisionError):
+            next(generator)
+            next(generator)
+            generator.throw(KeyError)
+
+    sys.call_tracing(run, ())
+    return log.events == ["call", "copy", "call", "call", KeyError, "divmod", ZeroDivisionError]
+
+
 SelfTests = Mapping[str, Callable[[], bool]]
 """Assumptions, each with a function that returns whether it holds."""
 
@@ -258,6 +301,10 @@ FOR_TRACING: SelfTests = {
     "trace and profile functions see each call, instruction and exception": _reports_events,
 }
 """Only the parts that trace code run these tests, because a debugger may object to them."""
+FOR_MONITORING: SelfTests = {
+    "sys.monitoring reports each call and exception of a function that has just started": _monitors_events,
+}
+"""Only ``everyway.code`` runs this test."""
 FOR_ASYNCIO: SelfTests = {
     "asyncio's current task can be left for a task of another loop, and entered again": _can_leave_task,
     "tasks and context managers show what would handle an exception": _shows_exception_handlers,

@@ -32,7 +32,8 @@ READERS = {
         code.runtime.event_loop code.runtime.execution code.runtime.sandbox code.service_call code.state.snapshot
         code.task_sets counterexamples.values.invocation explorer.executors.local explorer.control.interrupts
         explorer.control.stuck_calls explorer.control.unraisable explorer.control.watchdog inspection.inputs
-        inspection.interception inspection.loading inspection.name_clashes inspection.ownership inspection.places
+        inspection.interception inspection.loading inspection.monitoring inspection.name_clashes
+        inspection.ownership inspection.places
         inspection.settings language.deadlines.value language.node
         language.purity.determinism language.purity.dropped_steps live.actors.background
         live.actors.checker live.actors.child live.actors.endings live.actors.event_loops live.actors.files
@@ -89,7 +90,7 @@ READERS = {
     "trace events": (
         r"\bset(trace|profile)\b|\bsys\.monitoring\b",
         """
-        code.databases.nondeterminism code.runtime.sandbox counterexamples.values.invocation live.actors.checker
+        code.databases.nondeterminism counterexamples.values.invocation inspection.monitoring live.actors.checker
         live.actors.set_usage live.actors.shared_memory live.actors.source_lines live.races.frameworks.django
         live.races.frameworks.django_views live.races.frameworks.flask live.races.hunter live.serial.calls
         proofs.protocols.audit.tracing
@@ -107,7 +108,12 @@ def test_each_reader_is_listed(subject):
     assert found - {interpreter.__name__} == {f"everyway.{name}" for name in listed.split()}
 
 
-SELF_TESTS = {**interpreter.FOR_ALL_CHECKS, **interpreter.FOR_TRACING, **interpreter.FOR_ASYNCIO}
+SELF_TESTS = {
+    **interpreter.FOR_ALL_CHECKS,
+    **interpreter.FOR_TRACING,
+    **interpreter.FOR_MONITORING,
+    **interpreter.FOR_ASYNCIO,
+}
 
 
 @pytest.mark.parametrize("assumption", SELF_TESTS)
@@ -141,6 +147,8 @@ OPERATIONS = """
         (interpreter, "closure_of", lambda _: {}, "what would handle an exception"),
         (sys, "settrace", lambda _: None, "trace and profile"),
         (sys, "setprofile", lambda _: None, "trace and profile"),
+        (sys.monitoring, "set_events", lambda *_: None, "sys.monitoring reports"),
+        (sys.monitoring, "set_local_events", lambda *_: None, "sys.monitoring reports"),
     ],
 )
 def test_an_interpreter_that_behaves_differently_is_refused(

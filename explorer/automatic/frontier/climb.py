@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.inspection import monitoring
 from everyway.language import Faults, Model
 from everyway.language.semantics.time_mode import TimeMode
 
@@ -156,6 +157,7 @@ class Climb:
         self._on_progress = on_progress
 
     @reduced_gc()
+    @monitoring.kept_on()
     def run(self) -> None:
         """Run the search. Ctrl-C ends it and keeps the results so far."""
         self.limits.start()

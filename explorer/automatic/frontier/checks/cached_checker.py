@@ -34,6 +34,7 @@ from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES, MAX_WAL
 from everyway.explorer.engines.tables.properties import PropertyTables
 from everyway.explorer.growth.probe import KnownParts
 from everyway.explorer.verdict import Path, Visit
+from everyway.inspection import monitoring
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary
 from everyway.language import Faults, ModelError, System
@@ -81,6 +82,7 @@ class CachedChecker:
         are evaluated only once a node is down. Handlers are tested after every check."""
 
     @reduced_gc()
+    @monitoring.kept_on()
     def run(
         self,
         faults: Faults,
@@ -246,6 +248,7 @@ class CachedChecker:
         )
 
     @reduced_gc()
+    @monitoring.kept_on()
     def run_attempt(
         self, attempt: Attempt, faults: Faults, limits: Limits, on_progress: ProgressCallback | None = None
     ) -> CheckResult:

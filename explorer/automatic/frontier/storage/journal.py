@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from attrs import define, evolve, field
-from filelock import FileLock
+lazy from filelock import FileLock
 
 from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer.automatic.frontier.checks.result import CheckResult
@@ -133,7 +133,7 @@ class Journal:
     """A small check that runs again after an upgrade, so that it reports the slips which this version finds."""
     _taken: set[CheckKey] = field(init=False, factory=set)
     """The keys of the results that the search has."""
-    _lock: FileLock = field(init=False)
+    _lock: "FileLock" = field(init=False)  # noqa: UP037 - attrs would trigger the lazy import
     _results: dict[CheckKey, CheckResult] = field(init=False, factory=dict)
     _provenance: Provenance = field(init=False)
     _axes: Sequence[Axis] = field(init=False)
