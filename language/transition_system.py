@@ -66,6 +66,11 @@ def initial_nodes(system: TransitionSystem) -> Mapping[NodeId, Node]:
     return system.start if isinstance(system, System) else {}
 
 
+def runs_code(system: TransitionSystem) -> bool:
+    """Return whether some node runs production code, as those of ``everyway.code`` do."""
+    return any(node._runs() for node in initial_nodes(system).values())
+
+
 def fault_budgets(system: TransitionSystem) -> Faults:
     """Return the budgets of the faults that may strike. Only a ``System`` has any."""
     return system.faults if isinstance(system, System) else Faults()

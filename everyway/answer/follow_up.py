@@ -14,7 +14,7 @@ from everyway.explorer.engine import Allowance, Explored, SearchEngine, stopping
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.safeguards.audit import engine_fault
 from everyway.language import EverywayError, ModelError, UsageError
-from everyway.language.transition_system import has_parts, initial_nodes
+from everyway.language.transition_system import has_parts, runs_code
 
 MIN_STATES, MAX_STATES = 50_000, 2_000_000
 """A further search may visit as many states as the check that it explains, within this range."""
@@ -43,8 +43,7 @@ def skipping_unfit_checks() -> Iterator[None]:
 def further_limits(check: Check, searched_states: int, seconds: float) -> Limits:
     """Return the limits of each further search that explains a check, given how many states that one has visited."""
     has_tables = has_parts(check.system) and not check.time_mode.is_timed and check.engine != "reference"
-    runs_code = any(node._runs() for node in initial_nodes(check.system).values())
-    minimum = MIN_STATES if has_tables and not runs_code else MIN_SLOW_STATES
+    minimum = MIN_STATES if has_tables and not runs_code(check.system) else MIN_SLOW_STATES
     states = min(max(searched_states, minimum), MAX_STATES)
     return Limits(max_states=states, max_seconds=seconds, max_memory=check.limits.max_memory)
 

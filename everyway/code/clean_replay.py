@@ -79,6 +79,8 @@ class CleanReplay:
         try:
             for number, (id, runner) in enumerate(self._runners):
                 for history in _sample(id, runner):
+                    if (id, history) in runner.replayed:  # by an earlier check of the same search
+                        continue
                     expected = [runner.effects.get((id, history[: end + 1])) for end in range(len(history))]
                     reply = self._request_replay((number, history, expected))
                     status, text = reply[0], reply[1:]
@@ -87,6 +89,8 @@ class CleanReplay:
                     elif text:
                         with at_node(id, runner):
                             raise ModelError(_LEAK.format(text), code="impure")
+                    else:
+                        runner.replayed.add((id, history))
         finally:
             self._close()
             atexit.unregister(self._close)

@@ -61,7 +61,16 @@ class Runner:
     """Runs a program, and caches the results."""
 
     _is_compared_exactly = True
-    __slots__ = ("_confirmed", "_endings", "_impure_call", "_known", "coverage", "effects", "program")
+    __slots__ = (
+        "_confirmed",
+        "_endings",
+        "_impure_call",
+        "_known",
+        "coverage",
+        "effects",
+        "program",
+        "replayed",
+    )
 
     def __init__(self, program: Program) -> None:
         self.program = program
@@ -71,6 +80,8 @@ class Runner:
         self.coverage: defaultdict[NodeId, Coverage] = defaultdict(Coverage)
         self._endings: defaultdict[tuple[NodeId, Progress, Progress], list[History]] = defaultdict(list)
         """For the states before and after a step in which a function ends: the histories that end with such a step."""
+        self.replayed: set[tuple[NodeId, History]] = set()
+        """The histories that have had the same effects in a fresh interpreter; see ``clean_replay.py``."""
         self._confirmed: set[Any] = set()
         self._impure_call = ""
 

@@ -33,6 +33,7 @@ from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES, MAX_WALK_STATES
 from everyway.explorer.engines.tables.properties import PropertyTables
 from everyway.explorer.growth.probe import KnownParts
+from everyway.explorer.safeguards.audit import has_short_audit
 from everyway.explorer.verdict import Path, Visit
 from everyway.inspection import monitoring
 from everyway.invariants.machinery.property import PropertyKind
@@ -229,7 +230,8 @@ class CachedChecker:
                 result, is_complete=False, is_cut=reason != StopReason.INTERRUPT, stopped_by=reason
             )
         # The purity test is charged even if this process has done it before, as work must not depend on a cache.
-        if samples_predicates and decision.has_user_code and (search.is_complete or result.broken):
+        is_tested = samples_predicates and decision.has_user_code and (search.is_complete or result.broken)
+        if is_tested and not has_short_audit(check.system, decision.verdicts):
             sample_size = min(search.statistics.states, MAX_FIRST_STATES + MAX_WALK_STATES)
             effort = evolve(effort, purity_cases=sample_size * len(check.properties))
         effort = effort.with_extra_work(search.probing_work + decision.work_beyond)
