@@ -7,7 +7,7 @@ import base64
 import json
 import re
 import zlib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from importlib import resources
 from typing import Any
 
@@ -45,15 +45,18 @@ def as_html(data: Mapping[str, Any], *, is_served: bool = False) -> str:
     return html_page(
         f"{data['tabs'][data['chosen']]['title']} – everyway",
         page_style(),
-        page_body(data),
+        page_body([data]),
         allowed=["connect-src 'self'" if is_served else "connect-src 'none'", INLINE_SCRIPTS],
     )
 
 
-def page_body(data: Mapping[str, Any]) -> str:
-    """Return the elements and scripts of the page. They need ``page_style`` and ``INLINE_SCRIPTS``."""
+def page_body(checks: Sequence[Mapping[str, Any]]) -> str:
+    """Return the elements and scripts of the page. They need ``page_style`` and ``INLINE_SCRIPTS``.
+
+    ``checks`` has the data of each check. The page shows the first, and a link to ``#run-2`` selects the second.
+    """
     folder = resources.files(__name__)
-    packed = zlib.compress(as_json(data).encode(), 9)
+    packed = zlib.compress(as_json(checks).encode(), 9)
     parts = {
         "SCRIPT": "\n".join(folder.joinpath(name).read_text(encoding="utf-8") for name in SCRIPTS),
         "DATA": base64.b64encode(packed).decode(),

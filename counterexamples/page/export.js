@@ -24,7 +24,9 @@ async function exportRun() {
   const mine = ++exports
   showTest('', 'Writing the test…')
   $('exported').showModal()
-  const scope = data.isTimed ? 'A schedule has no times, so this test checks all runs, not only this one. ' : ''
+  const isStall = hasStoredTest() && promise().outcome === 'unknown'
+  const obstacle = isStall ? 'No finite schedule shows a lack of progress' : data.isTimed && 'A schedule has no times'
+  const scope = obstacle ? `${obstacle}, so this test checks all runs, not only this one. ` : ''
   const shown = await testOfRun().then(
     (source) => [source, `${scope}Save it in the folder in which you ran everyway, and run it with pytest.`],
     (error) => ['', error.message, 'error'])

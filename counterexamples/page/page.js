@@ -63,7 +63,8 @@ function drawWhy() {
   if (observed.length) card('Observer saw', observed.map(link))
   if (mistake) card(mistake[0], el('p', {}, mistake[1]))
   if (needs.length) card('Faults and rules needed', needs.map(([isNeeded, what, rest]) => el('p', { class: !isNeeded && 'small' }, isNeeded ? el('b', {}, what) : what, rest)))
-  if (exit) {
+  if (data.isAbridged) card('Alternative steps', referralToCommand())
+  else if (exit) {
     const [step, edge, words] = exit
     card('Last chance to avoid it', el('p', {}, `Before step ${step}: ${words}. After that, no violation is possible.`),
       edge !== null && el('button', { class: 'more', onclick: () => { go(step - 1); take(edge) } }, 'Take this step'))
@@ -74,24 +75,29 @@ function drawWhy() {
 }
 
 function drawFoot() {
-  const keys = [['←', '→'], ['1', '…', '9'], ['Esc'], ['t']], meaning = ['step', 'take another step', 'back to the run that was found', 'light or dark']
+  const choosing = [[['1', '…', '9'], 'take another step'], [['Esc'], 'back to the run that was found']]
+  const keys = [[['←', '→'], 'step'], ...(hasAlternatives() ? choosing : []), [['t'], 'light or dark']]
   $('foot').replaceChildren(...[
-    data.command && el('p', {}, el('code', {}, data.command)),
-    el('p', { class: 'keys' }, keys.map((pressed, at) => el('span', {}, pressed.map((key, after) => [after > 0 && ' ', el('kbd', {}, key)]), ` ${meaning[at]}`))),
+    data.command && !data.isAbridged && el('p', {}, el('code', {}, data.command)),
+    el('p', { class: 'keys' }, keys.map(([pressed, meaning]) => el('span', {}, pressed.map((key, after) => [after > 0 && ' ', el('kbd', {}, key)]), ` ${meaning}`))),
     el('p', {}, `${data.about} All results apply under these conditions: ${data.bounds}.`)].filter(Boolean))
 }
 
 // Navigation.
 
-/** The reader's run that was last replaced by a run that was found: its `start`, `taken` and `position`. */
-let shelved = null
+/**
+ * The reader's run that was last replaced by a run that was found: the index of its `check`, and its `start`, `taken`
+ * and `position`. The browser's history stores it, so that it survives a reload.
+ */
+let shelved = history.state?.shelved ?? null
 
 /** Select the state after a step. `isAsking` opens the panel on phones; `isQuiet` suppresses scrolling. */
 function go(to, isAsking = false, isQuiet = false) {
   position = Math.max(0, Math.min(route().length, to))
   showsAllOptions = false
   $('error').textContent = ''
-  if (isAsking && isNarrow()) $('side').classList.add('open')
+  const needsFirstStep = !route().length && hasAlternatives()
+  if ((isAsking || needsFirstStep) && isNarrow()) $('side').classList.add('open')
   show(isQuiet)
   updateAddress()
 }
@@ -118,31 +124,69 @@ async function take(edge) {
   go(taken.length)
 }
 
-/** Replace the run by the one that was found for the selected promise. */
-function useFoundRun() {
-  if (isOwn) shelved = { start, taken, position }
+/** Replace the run by the one that was found for a promise of a check. The reader's run is kept. */
+function useFoundRun(nextTab = tab, check = data) {
+  if (isOwn) shelved = { check: checks.indexOf(data), start, taken, position }
+  selectCheck(check)
+  tab = nextTab
   start = promise().start
   taken = [...promise().taken]
   isOwn = false
+  $('side').classList.remove('open')
+  drawFrame()
 }
 
-/** Return to the run that was found. */
+/** Return to the run that was found for the selected promise. */
 function back(to = commonSteps() || promise().taken.length) {
   useFoundRun()
   go(to)
 }
 
-function returnToOwnRun() {
-  ({ start, taken } = shelved)
-  isOwn = true
-  go(shelved.position)
+/** Return the tab that has the run to return to. A promise that holds has no run of its own. */
+const tabOfFoundRun = () => (promise().taken.length || promise().outcome === 'violated' ? tab : data.chosen)
+
+function leaveOwnRun() {
+  if (tabOfFoundRun() === tab) return back()
+  useFoundRun(tabOfFoundRun())
+  go(taken.length)
+}
+
+async function returnToOwnRun() {
+  const kept = shelved, check = checks[kept.check] ?? data
+  try {
+    await openRun(check, check === data ? tab : check.chosen, kept.start, kept.taken)
+  } catch (error) {
+    return showError(error)
+  }
+  go(kept.position)
+}
+
+/**
+ * Select a promise of a check, and a run of the reader. The page may have been saved anew since that run was stored, so
+ * it ends at the first step that does not exist.
+ */
+async function openRun(check, nextTab, first, edges) {
+  selectCheck(check)
+  const origin = data.states[first] ? Number(first) : data.tabs[nextTab].start
+  const steps = await follow(origin, edges)
+  ;[tab, start, taken, isOwn] = [nextTab, origin, steps, steps.length > 0]
+  drawFrame()
+}
+
+/** Select a check, show its caption, and mark the links to it. */
+function selectCheck(check) {
+  if (data === check) return
+  useCheck(check)
+  drawRoles()
+  for (const caption of document.querySelectorAll('.caption')) caption.hidden = caption.id !== idOf(data)
+  for (const link of document.querySelectorAll('.frontier a')) link.ariaCurrent = link.hash === `#${idOf(data)}` ? 'true' : null
 }
 
 /** Select a promise. The reader's own run stays, and is judged for that promise. */
 function choose(number) {
   tab = number
-  if (!isOwn) useFoundRun()
-  drawFrame()
+  if (isOwn) drawFrame()
+  else useFoundRun()
   $('promises').children[tab].focus({ preventScroll: true })
   go(isOwn ? Math.min(position, taken.length) : taken.length, false, isNarrow())
 }
@@ -163,15 +207,24 @@ function drawFrame() {
 /** Show how to get from the reader's run to the one that was found, or back. */
 function drawWalk() {
   const bar = (words, label, onclick) => [el('span', {}, words), el('button', { class: 'more', onclick }, label)]
-  const shared = commonSteps()
+  const shared = commonSteps(), found = data.tabs[tabOfFoundRun()]
   let parts = []
-  if (isOffTrace() && promise().taken.length) {
-    parts = shared ? bar(`You left the run after step ${shared}.`, 'Back to it', () => back()) : bar('You are choosing the steps.', 'Show the run that was found', () => back())
+  if (isOffTrace() && shared) {
+    parts = bar(`You left the run after step ${shared}.`, 'Back to it', leaveOwnRun)
+  } else if (isOffTrace()) {
+    const run = found === promise() ? 'the run that was found' : `the run of “${found.name}”`
+    parts = bar('You are choosing the steps.', found.taken.length ? `Show ${run}` : 'Back to the start', leaveOwnRun)
   } else if (shelved && !isOwn) {
     parts = bar(`Your run of ${counted(shelved.taken.length, 'step')} is kept.`, 'Return to it', returnToOwnRun)
   }
   $('walk').replaceChildren(...parts)
+  // On phones the panel may cover the top of the run.
+  const parent = isNarrow() ? $('side') : $('run')
+  if ($('walk').parentElement !== parent) parent.prepend($('walk'))
 }
+
+/** Return the height of the bar that stands above the names of the nodes. */
+const walkHeight = () => (isNarrow() ? 0 : $('walk').offsetHeight)
 
 /** Return a function that moves the focus to the button that has replaced the focused one. */
 function rememberFocus() {
@@ -186,7 +239,7 @@ function show(isQuiet) {
   drawWalk()
   drawHead(visited)
   document.documentElement.style.setProperty('--above', `${$('run').offsetTop}px`)
-  document.documentElement.style.setProperty('--walk', `${$('walk').offsetHeight}px`)
+  document.documentElement.style.setProperty('--walk', `${walkHeight()}px`)
   const columns = placeColumns(visited, steps)
   drawStory(visited, steps)
   drawPicture(visited, steps, { ...columns, ...measureRows() })
@@ -202,7 +255,7 @@ function show(isQuiet) {
 function scrollToStep() {
   const row = (document.querySelector('.row.now') ?? $('rows').querySelector('.row') ?? $('end')).getBoundingClientRect()
   const pane = $('run').getBoundingClientRect(), hasPane = !isNarrow() && !isBelowTable
-  const high = (hasPane ? pane.top : 0) + $('walk').offsetHeight + 70
+  const high = (hasPane ? pane.top : 0) + walkHeight() + 70
   const low = (hasPane ? pane.bottom : innerHeight - (isNarrow() ? $('side').offsetHeight : 0)) - 20
   const margin = Math.max(0, Math.min(60, low - high - row.height))
   const distance = row.top < high ? row.top - high - margin : row.bottom > low ? row.bottom - low + margin : 0
@@ -210,66 +263,60 @@ function scrollToStep() {
   scroller.scrollBy({ top: distance })
 }
 
-// The URL fragment holds the promise, the selected step and the reader's run, as in "#agreement/3~0.2.1@0".
+// The URL fragment holds the promise, the selected step and the reader's run, as in "#agreement/3~0.2.1@0". For any
+// check but the first it begins with the check's id, as in "#run-2:agreement/3". The table links to the id alone.
 
-const ADDRESS = /^#([^/]*)\/(\d+)(?:~([\d.]*)(?:@(\d+))?)?$/
+const ADDRESS = /^#(?:run-(\d+):)?([^/]*)\/(\d+)(?:~([\d.]*)(?:@(\d+))?)?$/
 /** The promise and the run of the current entry of the browser's history. */
 let entry = null
+
+const idOf = (check) => `run-${checks.indexOf(check) + 1}`
 
 /** Write the fragment. Another promise or run gets a new entry in the history, so that Back restores the former. */
 function updateAddress() {
   if (isFramed) return
-  const name = encodeURIComponent(promise().name)
+  const name = `${data === checks[0] ? '' : `${idOf(data)}:`}${encodeURIComponent(promise().name)}`
   const run = isOwn || isOffTrace() ? `~${taken.join('.')}${start === promise().start ? '' : `@${start}`}` : ''
   const address = `${location.search}#${name}/${position}${run}`
-  if (entry === null || entry === name + run) history.replaceState(null, '', address)
-  else history.pushState(null, '', address)
+  if (entry === null || entry === name + run) history.replaceState({ shelved }, '', address)
+  else history.pushState({ shelved }, '', address)
   entry = name + run
 }
 
-/** Return the run that the fragment names by its id, as the cells of the table do; null for any other fragment. */
-function linkedRun() {
-  const target = isBelowTable ? document.getElementById(location.hash.slice(1)) : null
-  return target?.matches('#head, .frontier *') ? target : null
-}
+/** Return the check that the fragment names by its id alone; undefined for any other fragment. */
+const linkedCheck = () => (isBelowTable ? checks.find((check) => `#${idOf(check)}` === location.hash) : undefined)
 
-/** Show the run that a cell of the table links to. The leading run replaces the reader's, which is kept. */
-function revealLinkedRun() {
-  const target = linkedRun()
-  if (target === $('head')) {
-    tab = data.chosen
-    useFoundRun()
-    position = taken.length
-    drawFrame()
-    show(true)
-  }
-  entry = location.hash
-  target.open = true
-  target.scrollIntoView()
-}
-
-/** Show what the fragment names. Without one, show the run that was found, or let the reader begin her own. */
-async function openAddress(isQuiet) {
-  const [, name, ...parts] = location.hash.match(ADDRESS) ?? []
-  const named = data.tabs.findIndex((one) => [one.name, encodeURIComponent(one.name)].includes(name))
-  const [moment, path, first] = named < 0 ? [] : parts
-  const asked = named < 0 ? data.chosen : named, found = data.tabs[asked]
-  const isChosen = !data.isTimed && (path !== undefined || (data.live && named < 0))
-  const origin = isChosen && data.states[first] ? Number(first) : found.start
-  let edges = isChosen ? (path ?? '').split('.').filter(Boolean).map(Number) : [...found.taken], failure = null
-  try {
-    edges = await follow(origin, edges)
-  } catch (error) {
-    [edges, failure] = [[], error]
-  }
-  [tab, start, taken, isOwn, entry] = [asked, origin, edges, Boolean(isChosen) && edges.length > 0, null]
+/** Show the run that a cell of the table links to. It replaces the reader's, which is kept. */
+function openLinkedRun() {
+  useFoundRun(linkedCheck().chosen, linkedCheck())
+  position = taken.length
   $('exported').close()
-  drawFrame()
-  if (linkedRun()) {
-    position = taken.length
-    show(true)
-    return revealLinkedRun()
+  show(true)
+  entry = null
+  history.replaceState({ shelved }, '')
+  $(idOf(data)).focus({ preventScroll: true })  // in the table, the arrow keys would scroll it
+  $(idOf(data)).scrollIntoView()
+}
+
+/** Show what the fragment names. What the page lacks is replaced by its default. */
+async function openAddress(isQuiet) {
+  if (linkedCheck()) return openLinkedRun()
+  const [, number, name, ...parts] = location.hash.match(ADDRESS) ?? []
+  const check = checks[number - 1] ?? checks[0]
+  const named = check.tabs.findIndex((one) => [one.name, encodeURIComponent(one.name)].includes(name))
+  const [moment, path, first] = named < 0 ? [] : parts
+  const asked = named < 0 ? check.chosen : named
+  const isChosen = hasAlternatives(check) && (path !== undefined || (check.live && named < 0))
+  let failure = null
+  try {
+    if (isChosen) await openRun(check, asked, first, (path ?? '').split('.').filter(Boolean).map(Number))
+    else useFoundRun(asked, check)
+  } catch (error) {
+    failure = error
+    useFoundRun(asked, check)
   }
+  entry = null
+  $('exported').close()
   go(Number(moment ?? taken.length), false, isQuiet)
   if (failure) showError(failure)
 }
@@ -277,7 +324,7 @@ async function openAddress(isQuiet) {
 const KEYS = {
   ArrowRight: () => move(1), l: () => move(1), j: () => move(1),
   ArrowLeft: () => move(-1), h: () => move(-1), k: () => move(-1),
-  Home: () => go(0), End: () => go(taken.length), Escape: () => isOffTrace() && back(), t: changeTheme,
+  Home: () => go(0), End: () => go(taken.length), Escape: () => isOffTrace() && leaveOwnRun(), t: changeTheme,
 }
 
 /** Return whether a key is meant for the run, and not for the browser, the slider, the dialog or the table. */
@@ -286,7 +333,7 @@ function isForRun({ key, target, ctrlKey, metaKey, altKey }) {
   if (target === $('slider') && key.startsWith('Arrow')) return false
   if (!isBelowTable || key === 't') return true
   const { top, bottom } = $('run').getBoundingClientRect()
-  return top < innerHeight && bottom > 0 && !target.closest('.table, .picture')
+  return top < innerHeight && bottom > 0 && !target.closest('.table')
 }
 
 addEventListener('keydown', (event) => {
@@ -297,19 +344,26 @@ addEventListener('keydown', (event) => {
   act()
 })
 addEventListener('resize', () => show(true))
-addEventListener('hashchange', () => (linkedRun() ? revealLinkedRun() : ADDRESS.test(location.hash) && openAddress(isBelowTable)))
+addEventListener('hashchange', () => (linkedCheck() || ADDRESS.test(location.hash)) && openAddress(isBelowTable))
+// A click redraws the page, so the second click of a double click would press whatever has moved under the pointer.
+// Only the buttons that step forward and back are meant to be clicked in quick succession.
+addEventListener('click', (event) => {
+  if (event.detail < 2 || event.target.closest('.step')) return
+  event.preventDefault()
+  event.stopPropagation()
+}, { capture: true })
 
 $('back').append(icon('left'))
 $('forward').append(icon('right'))
 $('back').onclick = () => move(-1)
 $('forward').onclick = () => move(1)
 $('slider').oninput = () => go(Number($('slider').value))
-$('count').onclick = () => $('side').classList.toggle('open')
+$('count').onclick = () => $('side').classList.toggle('open') && scrollToStep()
 $('theme').onclick = changeTheme
 $('export').onclick = exportRun
 $('copy').onclick = copyTest
 $('close').onclick = () => $('exported').close()
+for (const button of document.querySelectorAll('.caption button')) button.onclick = () => document.querySelector('.frontier [aria-current]').focus()
 
 if (location.hash === '#picture') document.documentElement.classList.add('as-picture')
-drawRoles()
 await openAddress(isNarrow() || isBelowTable)

@@ -87,7 +87,7 @@ function conclusion() {
 
 const violationIcon = () => (promise().mark === '!' ? 'exclamation' : 'cross')
 
-const hasNoSteps = (state) => !data.isTimed && state.next && !state.next.length
+const hasNoSteps = (state) => hasAlternatives() && state.next && !state.next.length
 
 function verdictOn(visited) {
   const { kind, title, outcome, name } = promise(), end = visited[taken.length]
@@ -139,11 +139,19 @@ let showsAllOptions = false
 function optionsIn(here) {
   const own = route()[position]
   const all = (here.next || []).map((step, edge) => ({ ...actionOf(step[0]), target: step[1], edge, distance: distanceAfter(step) }))
-  // Equal states of a timed run may differ in their clocks, so the steps of one are not those of the other.
-  if (data.isTimed) return { options: all.filter((one) => one.edge === own), idle: 0 }
+  // If the run visits a state twice, the state lists both steps. Under time bounds, only one may be possible now.
+  if (!hasAlternatives()) return { options: all.filter((one) => one.edge === own), idle: 0 }
   const options = all.filter((one) => one.target !== here.number || one.edge === own)
   const rank = (one) => (one.edge === own ? -9 : consumesFault(one) ? 5 : one.distance === NEVER ? -1 : one.distance === 0 ? 0 : 1)
   return { options: options.sort((a, b) => rank(a) - rank(b)), idle: all.length - options.length }
+}
+
+/** Return where to find what an abridged run lacks. */
+function referralToCommand() {
+  const lack = 'To keep this file small, it has no alternative steps for this run.'
+  if (!data.command) return [el('p', { class: 'small' }, lack)]
+  const words = data.command.split(' ').map((word, at) => [at > 0 && ' ', el('span', {}, word)])  // no line ends inside an option
+  return [el('p', { class: 'small' }, `${lack} This check has them:`), el('code', { class: 'command' }, words)]
 }
 
 function drawOptions(here) {
@@ -153,8 +161,8 @@ function drawOptions(here) {
   const { options, idle } = optionsIn(here)
   const saving = here.distance > 0 ? options.filter((one) => one.distance === NEVER && !consumesFault(one)).length : 0
   const parts = [el('h3', {}, position < taken.length ? 'What could happen next' : 'What can happen next', saving > 0 && el('span', { class: 'badge good' }, `${counted(saving, 'safe step')}`))]
-  if (!here.next && !data.isTimed) parts.push(el('p', { class: 'small' }, 'This file does not contain the next steps. ', el('code', {}, 'everyway explore'), ' can compute them.'))
-  else if (!options.length && !data.isTimed) parts.push(el('p', { class: 'small' }, 'Nothing: the run ends here.'))
+  if (!here.next && hasAlternatives()) parts.push(el('p', { class: 'small' }, 'This file does not contain the next steps. ', el('code', {}, 'everyway explore'), ' can compute them.'))
+  else if (!options.length && hasAlternatives()) parts.push(el('p', { class: 'small' }, 'Nothing: the run ends here.'))
   const shown = showsAllOptions ? options : options.slice(0, MAX_OPTIONS)
   shown.forEach((one, at) => parts.push(el('button', { class: one.edge === route()[position] ? 'next own' : 'next', onclick: () => take(one.edge) },
     at < MAX_OPTIONS && el('kbd', { 'aria-hidden': 'true' }, String(at + 1)),
@@ -162,7 +170,8 @@ function drawOptions(here) {
     (here.distance > 0 || (one.distance === REACHED && here.distance !== REACHED)) && badgeOf(one))))
   const words = isOffTrace() ? [] : promise().ways[position] ?? []
   words.forEach((story) => parts.push(el('p', { class: 'way' }, el('b', {}, 'Would avoid it: '), story)))
-  if (data.isTimed) parts.push(el('p', { class: 'small' }, 'With time bounds, this page has only the runs that the check found. You cannot choose other steps.'))
+  if (data.isAbridged) parts.push(...referralToCommand())
+  else if (data.isTimed) parts.push(el('p', { class: 'small' }, 'With time bounds, this page has only the runs that the check found. You cannot choose other steps.'))
   if (options.length > shown.length) parts.push(el('button', { class: 'more', onclick: () => { showsAllOptions = true; show(true); $('detail').querySelectorAll('.next')[MAX_OPTIONS].focus() } }, `${options.length - shown.length} more`))
   if (idle) parts.push(el('p', { class: 'small' }, `${idle} more would change nothing.`))
   return parts
@@ -248,7 +257,7 @@ function tableOf(here, step) {
   return el('table', {}, data.locals.map((_, at) => partsOf(here, at).map(({ name, values }, part) => {
     const alike = data.locals.filter((_, other) => data.nodes[other]?.role === data.nodes[at]?.role)
     const varied = [...values].filter(([field]) => alike.some((local) => varies(local, field)))
-    const isStopped = names.length && here.up[at] !== '1'
+    const isStopped = at < names.length && here.up[at] !== '1'
     const isNew = (field, value) => step && value !== valueIn(step.before, at, part, field)
     return [
       names.length > 0 && varied.length > 0 && el('tr', {}, el('th', { colspan: 2, scope: 'rowgroup' }, name, isStopped && el('span', { class: 'tag' }, STATUS[here.up[at]]))),

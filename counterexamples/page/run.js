@@ -6,11 +6,22 @@
 const packed = document.getElementById('data').textContent.trim()
 const bytes = Uint8Array.from(atob(packed), (character) => character.charCodeAt(0))
 const unpacked = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate'))
-const data = await new Response(unpacked).json()
+/** The data of each check. Only the page of an automatic search has several: one for each of its runs. */
+const checks = await new Response(unpacked).json()
 
 const NEVER = -1, UNKNOWN = -2, REACHED = -3
-const names = data.nodes.map((node) => node.id)
-const place = Object.fromEntries(names.map((name, position) => [name, position]))
+
+/** The data of the selected check, the names of its nodes, and the index of each name. */
+let data, names, place
+
+function useCheck(check) {
+  data = check
+  names = data.nodes.map((node) => node.id)
+  place = Object.fromEntries(names.map((name, position) => [name, position]))
+}
+
+/** Return whether the page has other steps than those of the runs that were found. */
+const hasAlternatives = (check = data) => !check.isTimed && !check.isAbridged
 
 /** The index of the selected promise. */
 let tab = 0

@@ -1,21 +1,24 @@
-"""The HTML page of an automatic search: the terminal's table, above the run page of the leading run."""
+"""The HTML page of an automatic search: the terminal's table, above a run page that shows the selected run."""
 
-import base64
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
+
+from attrs import evolve
 
 from everyway.answer.advice import recovery_lines
 from everyway.answer.answer import answer_of
 from everyway.answer.case import case_of
+from everyway.answer.frontier_commands import break_command
 from everyway.answer.shown_breaks import breaks_despite_repairs, breaks_to_show, is_confirmed
-from everyway.api.views.captions import short_subject
+from everyway.api.recheck import recheck_of
+from everyway.api.views.captions import MARKS, short_subject
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.drawing.canvas import escaped
 from everyway.counterexamples.drawing.document import INLINE_SCRIPTS, html_page
-from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.page import page_body, page_style
+from everyway.explorer import Outcome
 from everyway.explorer.automatic.frontier.frontier import Break, Combination, Frontier, Standing
 from everyway.explorer.automatic.frontier.space.axes import ANY
 from everyway.explorer.automatic.frontier.space.budgets import only
@@ -26,7 +29,7 @@ from everyway.support.naming import counted
 from .frontier_scope import scope_sections
 from .frontier_table import cell, columns, footnotes, heading, legend, row_mark, rows, title
 from .frontier_verdict import describe_outcome
-from .frontier_wording import LineKind, cause, describe_standing, undecided_faults
+from .frontier_wording import LineKind, cause, describe_standing, needs, undecided_faults
 from .wording import KNOWN_LIMIT_MARK, describe_heading
 
 _CLASSES = {
@@ -38,40 +41,60 @@ _CLASSES = {
 _KEY = {LineKind.BUG: "red: a bug", LineKind.KNOWN_LIMIT: "purple: a known limit of the design"}
 _LABELS = {"covered": "decided for all promises", "not covered": "undecided for some promise"}
 """A single row of the table may reach further than these lines."""
-_LEADING_ID = "head"
-"""The element of the run page at which the leading run begins."""
 _STYLE = """
 .frontier { max-width: 1440px; margin: 0 auto; padding: 18px 28px; border-bottom: 1px solid var(--line);
   display: block; overflow-wrap: anywhere;
   & h1 { font-size: 1.3rem } & h2 { font-size: 1.05rem } & p { margin: .3rem 0 } & .verdict { font-weight: bold }
   & .soft { color: var(--soft) } & .bad { color: var(--fault) } & .limit { color: light-dark(#8a3ab0, #d9a3f5) }
-  & :is(.table, .picture) { overflow-x: auto } & table { width: auto; table-layout: auto; font-size: inherit }
+  & .table { overflow-x: auto } & table { width: auto; table-layout: auto; font-size: inherit }
   & :is(th, td) { width: auto; white-space: nowrap; text-align: right; padding: .1rem 0 .1rem 1.6rem }
   & th[scope=col] { color: var(--soft); border: 0 } & th:first-child { text-align: left; padding-left: 0 }
   & td[colspan] { text-align: left; white-space: normal; border: 0 } & a { color: inherit }
   & th:first-child, & td[colspan] span { position: sticky; left: 0; background: var(--background) }
   & td[colspan] span { display: block; width: fit-content; max-width: 80vw }
-  & :target { scroll-margin-top: .6rem } & :target > summary, & p:target { background: var(--chosen) }
+  & a[aria-current] { background: var(--chosen); box-shadow: 0 0 0 3px var(--chosen); border-radius: 2px }
+  & ul { list-style: none } & li { padding-block: .2rem }
   & .caveat { border-left: 3px solid var(--soft); padding-left: .6rem; margin: .5rem 0 }
-  & img { margin: .6rem 0; max-width: max(100%, 44rem); height: auto }
   @media (max-width: 900px) { padding-inline: 14px; & :is(th, td) { padding-left: .8rem }
     & th:first-child { white-space: normal; overflow-wrap: break-word; min-width: 8rem; padding-right: .4rem } }
+}
+.caption { max-width: 1440px; margin: 0 auto; padding: 14px 28px 0; display: flex; gap: 16px; font-size: 14px;
+  justify-content: space-between; align-items: start; color: var(--soft); overflow-wrap: anywhere; outline: none;
+  & button { flex: none } @media (max-width: 900px) { padding-inline: 14px }
 }
 """
 
 
+class Run(NamedTuple):
+    """A run of the search."""
+
+    found: Break
+    data: Mapping[str, Any] | None
+    """What the run page reads; None if there was no time to compute it."""
+
+
 class Runs(NamedTuple):
-    """The runs of a search as HTML."""
+    """The runs of a search."""
 
-    leading: str
-    """The body of the run page of the run that every output shows; empty if there was no time for that."""
-    others: Sequence[str]
-    links: Mapping[tuple[str, str], str] = {}
-    """For the promise and the kind of fault of each failing cell: the id of the element that has its run."""
+    ordered: Sequence[Run] = ()
+    """The run that every output shows, then those of the table's cells, and then the rest."""
+    of_cells: Mapping[tuple[str, str], int] = {}
+    """For the promise and the kind of fault of each failing cell: the index of its run."""
+
+    def targets(self) -> dict[int, str]:
+        """Return the fragment that opens each run, by its index. Runs without data have none."""
+        indices = [index for index, run in enumerate(self.ordered) if run.data is not None]
+        return {index: f"run-{number}" for number, index in enumerate(indices, 1)}
 
 
-def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) -> Runs:
-    """Draw the runs, the most telling first, until ``must_abort`` returns true."""
+def draw_runs(
+    frontier: Frontier, model: Sequence[str] = (), must_abort: Callable[[], bool] | None = None
+) -> Runs:
+    """Prepare the runs, the most telling first, until ``must_abort`` returns true.
+
+    Only the leading run gets the alternative steps, which take a search and most of the page's size. The others get the
+    command that has them, if ``model`` has the arguments that name the model.
+    """
     cells = {
         (standing.property.name, kind): found
         for standing in rows(frontier)
@@ -86,22 +109,21 @@ def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) 
         *cells.values(),
     )
     if not breaks:
-        return Runs("", ())
-    distinct: dict[Hashable, Break] = {}
+        return Runs()
+    runs: dict[Hashable, Run] = {}
     for found in breaks:
-        distinct.setdefault(_identity(found), found)
-    first = breaks[0]
-    ids = {key: f"run-{number}" for number, key in enumerate(distinct, 1)}
-    diagrams = {
-        key: _diagram(one, ids[key], must_abort, is_open=one is first) for key, one in distinct.items()
-    }
-    is_drawable = not frontier.is_interrupted and case_of(first).run(must_abort) is not None
-    page = try_until(math.inf, partial(_run_page, first), must_abort) if is_drawable else None
-    order = list(dict.fromkeys(map(_identity, (first, *cells.values(), *breaks))))  # as in the table
-    if page is not None:
-        ids[order.pop(0)] = _LEADING_ID
-    links = {place: ids[_identity(found)] for place, found in cells.items()}
-    return Runs(page or "", [diagrams[key] for key in order], links)
+        if (key := _identity(found)) not in runs:
+            has_trace = case_of(found).run(must_abort) is not None
+            abridge = partial(_abridged_data, frontier, found, model)
+            runs[key] = Run(found, try_until(math.inf, abridge, must_abort) if has_trace else None)
+    first, leading = breaks[0], _identity(breaks[0])
+    if runs[leading].data is not None and not frontier.is_interrupted:
+        whole = try_until(math.inf, partial(_data, first), must_abort)
+        runs[leading] = runs[leading]._replace(data=whole or runs[leading].data)
+    order = list(dict.fromkeys(map(_identity, (first, *cells.values(), *breaks))))
+    return Runs(
+        [runs[key] for key in order], {place: order.index(_identity(found)) for place, found in cells.items()}
+    )
 
 
 def _identity(found: Break) -> Hashable:
@@ -130,11 +152,18 @@ def _break_of_cell(standing: Standing, kind: str) -> Break | None:
     return min(fitting, key=lambda found: found.order, default=None) if known.kind in _KEY else None
 
 
-def _run_page(found: Break) -> str:
-    data, _ = page_data(case_of(found).record)
+def _abridged_data(frontier: Frontier, found: Break, model: Sequence[str]) -> dict[str, Any]:
+    # A single check finds a stall only within the bound in which the search has found it.
+    repeated = found if is_confirmed(found) else evolve(found, check=recheck_of(frontier, found))
+    command = break_command(repeated, model, ["--report", "single-run.html"]) if model else ""
+    return _data(found, command=command, is_abridged=True)
+
+
+def _data(found: Break, *, command: str = "", is_abridged: bool = False) -> dict[str, Any]:
+    data, _ = page_data(case_of(found).record, command=command, is_abridged=is_abridged)
     if not found.is_mistake:
         data["tabs"][data["chosen"]]["mark"] = KNOWN_LIMIT_MARK
-    return page_body(data)
+    return data
 
 
 def frontier_page(
@@ -156,29 +185,71 @@ def frontier_page(
     facts = [visited] if frontier.is_done else [visited, "a longer search covers more"]
     verdict = describe_outcome(frontier)
     fix_tests = " and ".join(f"<code>{escaped(one)}</code>" for one in rechecks)
-    tag = "section" if runs.leading else "main"  # the run page has its own
+    targets = runs.targets()
+    links = {place: targets[index] for place, index in runs.of_cells.items() if index in targets}
+    tag = "section" if targets else "main"  # the run page has its own
     lines = [
         f'<{tag} class="frontier" aria-label="The result">',
         f"<h1>{escaped(headline)}</h1>",
         f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict)}</p>',
         f"<p>In every check, {escaped(conditions)}.</p>" if conditions else "",
-        *_table(frontier, runs.links),
+        *_table(frontier, links),
         *_promises_without_row(frontier),
         *(f"<p><b>Recovery:</b> {escaped(line)}</p>" for line in recovery_lines(frontier)),
         *(f'<p class="small"><b>{label}</b> {escaped(text)}</p>' for label, text in legend(frontier).items()),
         f"<p>To test a fix: {fix_tests}</p>" if rechecks else "",
-        f'</{tag}>{runs.leading}<section class="frontier" aria-label="Further runs and the scope">',
-        "<h2>Other runs</h2>" if runs.leading and runs.others else "",
-        *runs.others,
+        f"</{tag}>",
+        *_run_page(runs),
+        '<section class="frontier" aria-label="All runs and the scope">',
+        *_list_of_runs(runs),
         "<h2>Extent of the search</h2>",
         *_caveats(frontier),
         f'<p class="soft">{escaped(" · ".join(facts))}</p>',
         f'<p class="soft"><code>{escaped(command)}</code></p>' if command else "",
         "</section>",
     ]
-    return html_page(
-        headline, page_style() + _STYLE, "\n".join(lines), allowed=["img-src data:", INLINE_SCRIPTS]
-    )
+    return html_page(headline, page_style() + _STYLE, "\n".join(lines), allowed=[INLINE_SCRIPTS])
+
+
+def _run_page(runs: Runs) -> Iterator[str]:
+    """Yield the run page below a caption for each run. Its script shows the caption of the selected one."""
+    targets = runs.targets()
+    way_back = '<button class="more">Other runs</button>' if len(targets) > 1 else ""
+    for index, target in targets.items():
+        yield (
+            f'<nav class="caption" id="{target}" aria-label="The selected run" tabindex="-1" hidden>'
+            f"{escaped(_caption(runs.ordered[index].found))}{way_back}</nav>"
+        )
+    if targets:
+        yield page_body([run.data for run in runs.ordered if run.data is not None])
+
+
+def _caption(found: Break) -> str:
+    """Return what the headline of a run does not say: whether it is a bug, and the check that has found it."""
+    if not is_confirmed(found):
+        return f"Undecided, with {found.combination.describe()}"
+    return f"{'A bug' if found.is_mistake else 'A known limit'}: broken {needs(found)}"
+
+
+def _list_of_runs(runs: Runs) -> Iterator[str]:
+    """Yield a line for each run, unless the only one is shown already. Some runs have no cell in the table."""
+    targets = runs.targets()
+    if len(runs.ordered) > 1 or (runs.ordered and not targets):
+        yield "<h2>All runs</h2><ul>"
+        for index, run in enumerate(runs.ordered):
+            yield f"<li>{_link(escaped(_describe_run(run.found)), targets.get(index))}</li>"
+        yield "</ul>"
+
+
+def _describe_run(found: Break) -> str:
+    """Return a line on a run: its mark, its promise and its faults."""
+    promise = claim_of(found.verdict.property)
+    if not is_confirmed(found):
+        kind = "a run without progress" if found.verdict.stall else "an unconfirmed run"
+        return f"{MARKS[Outcome.UNKNOWN]} {promise}: undecided: {kind}, with {found.combination.describe()}"
+    if found.is_mistake:
+        return f"{MARKS[Outcome.VIOLATED]} {promise}: broken {cause(found)}"
+    return f"{KNOWN_LIMIT_MARK} {promise}: known limit: broken {cause(found)}"
 
 
 def _table(frontier: Frontier, links: Mapping[tuple[str, str], str]) -> Iterator[str]:
@@ -207,9 +278,8 @@ def _table(frontier: Frontier, links: Mapping[tuple[str, str], str]) -> Iterator
 
 
 def _link(text: str, target: str | None) -> str:
-    """Return a link that goes to a run and unfolds it; without a target, the text alone."""
-    unfold = f"document.getElementById('{target}').open = true"
-    return text if target is None else f'<a href="#{target}" onclick="{unfold}">{text}</a>'
+    """Return a link that opens a run; without a target, the text alone."""
+    return text if target is None else f'<a href="#{target}">{text}</a>'
 
 
 def _promises_without_row(frontier: Frontier) -> Iterator[str]:
@@ -234,23 +304,3 @@ def _caveats(frontier: Frontier) -> Iterator[str]:
     for label, lines in sections.items():
         lead = _LABELS.get(label, label).capitalize()
         yield from (f'<p class="caveat"><b>{lead}:</b> {escaped(line)}</p>' for line in lines)
-
-
-def _diagram(found: Break, element_id: str, must_abort: Callable[[], bool] | None, *, is_open: bool) -> str:
-    """Return a line on a run, which unfolds to its diagram if there is time to draw that."""
-    trace = case_of(found).run(must_abort)
-    if is_confirmed(found):
-        result = f"{'' if found.is_mistake else 'known limit: '}broken {cause(found)}"
-    else:
-        kind = "a run without progress" if found.verdict.stall else "an unconfirmed run"
-        result = f"undecided: {kind}, with {found.combination.describe()}"
-    words = escaped(f"{claim_of(found.verdict.property)}: {result}")
-    if trace is None or not (svg := try_until(math.inf, partial(to_svg, trace, "auto"), must_abort)):
-        return f'<p id="{element_id}">{words}</p>'
-    # Embed it as an image, so that the ids and styles of different diagrams cannot collide.
-    data = base64.b64encode(svg.encode()).decode()
-    return (
-        f'<details id="{element_id}"{" open" if is_open else ""}><summary>{trace.mark} {words}</summary>'
-        f'<div class="picture" tabindex="0"><img alt="Diagram of the run: {escaped(trace.summary)}" '
-        f'src="data:image/svg+xml;base64,{data}"></div></details>'
-    )

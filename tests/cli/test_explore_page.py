@@ -28,7 +28,7 @@ def few_states(monkeypatch):
 
 
 @contextmanager
-def exploring(report):
+def exploring(report, size=(1280, 800)):
     """Yield a browser with the served page of a report, and a function that stops the server."""
     backend = PageBackend(report)
     server = create_server(backend)
@@ -42,7 +42,7 @@ def exploring(report):
             server.server_close()
 
     try:
-        with Browser(1280, 800) as browser:
+        with Browser(*size) as browser:
             browser.open(page_url(backend, server))
             yield browser, stop
     finally:
@@ -215,6 +215,31 @@ def test_the_run_can_be_restored_after_escape(commit, undo):
         assert (rows(browser), browser.errors) == (own, [])
 
 
+def test_the_kept_run_survives_a_reload(commit):
+    with exploring(commit) as (browser, _):
+        take(browser, "C asks for votes", "P2 receives", "P1 receives", "C receives")
+        own = rows(browser)
+        browser.click("#walk button")
+        browser.reload()
+        assert browser.text("#walk span") == "Your run of 4 steps is kept."
+        browser.click("#walk button")
+        browser.wait_for("document.querySelector('h1').textContent.startsWith('Your run')")
+        assert (rows(browser), browser.errors) == (own, [])
+
+
+def test_a_phone_offers_the_first_steps_and_the_way_back_on_every_tab(commit):
+    with exploring(commit, (390, 844)) as (phone, _):
+        assert (phone.text("h1"), phone.is_in_view(".next")) == ("Choose the first step.", True)
+        take(phone, "C asks for votes", "P2 receives")
+        for name in ("commit is possible", "agreement"):
+            select_tab(phone, name)
+            assert phone.is_in_view("#walk button")
+        assert phone.text("#walk button") == "Show the run of “non-blocking”"
+        phone.click("#walk button")
+        assert phone.text("h1").startswith("P1 waits forever")
+        assert phone.errors == []
+
+
 class Dial:
     def initial(self):
         return [0, 10]
@@ -237,8 +262,7 @@ def test_a_run_keeps_its_initial_state_and_is_marked_when_it_reaches_a_goal():
         take(browser, "Add 7")
         select_tab(browser, "not one")
         assert browser.text("#detail table").split() == ["state", "17"]
-        browser("window.isOld = true; location.reload()")
-        browser.wait_for("!window.isOld && !!document.querySelector('h1')")
+        browser.reload()
         assert browser.text("#detail table").split() == ["state", "17"]
         assert "seventeen (reached)" in browser.text(".kept")
 

@@ -1,11 +1,16 @@
-"""In a browser, each failing cell of the table of faults leads to its run, and nothing covers the page."""
+"""In a browser, each failing cell of the table of faults opens a run to step through and export."""
+
+import shlex
 
 import pytest
 from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
+from typer.testing import CliRunner
 
 from everyway import climb
+from everyway.cli.program import app
 from everyway.models.two_phase_commit import TwoPhaseCommit
-from everyway.reports.frontier_page import frontier_page
+from everyway.reports.frontier_page import draw_runs, frontier_page
+from everyway.testing import CounterexampleFound
 
 pytestmark = [
     pytest.mark.slow,
@@ -20,10 +25,19 @@ FAILING_CELLS = """[...document.querySelectorAll('.table td:is(.bad, .limit):not
 
 
 @pytest.fixture(scope="module")
-def page(tmp_path_factory):
+def found():
+    return climb("3pc", variant="textbook", max_work=1.5, workers=1)
+
+
+@pytest.fixture(scope="module")
+def runs(found):
+    return draw_runs(found, ["3pc", "--variant", "textbook"])
+
+
+@pytest.fixture(scope="module")
+def page(found, runs, tmp_path_factory):
     path = tmp_path_factory.mktemp("pages") / "table.html"
-    found = climb("3pc", variant="textbook", max_work=1.5, workers=1)
-    path.write_text(frontier_page(found), encoding="utf-8")
+    path.write_text(frontier_page(found, runs=runs), encoding="utf-8")
     return path
 
 
@@ -35,44 +49,82 @@ def follow(browser, link):
     browser.wait_for("window.isFollowed")
 
 
-def test_each_failing_cell_leads_to_its_run(page):
-    with Browser(1280, 800) as browser:
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("size", [(390, 844), (1280, 800)])
+def test_each_failing_cell_opens_a_run_to_step_through_and_export(page, size):
+    with Browser(*size) as browser:
         browser.open(page)
         assert "red: a bug · purple: a known limit" in browser.text(".frontier")
-        cells, targets = browser(FAILING_CELLS), []
+        cells = browser(FAILING_CELLS)
         assert len(cells) > 5
         for cell, promise, fault in cells:
+            browser(f"document.getElementById('{cell}').scrollIntoView({{inline: 'end'}})")
             follow(browser, f"#{cell} a")
-            target = browser("location.hash")
-            heading = target if target == "#head" else f"{target}[open] summary"
-            assert browser.is_in_view(heading)
-            assert f"{promise}:" in browser.text(heading)
-            assert f"1 {fault.removesuffix(' + restart')}" in browser.text(heading)
-            targets += [target] if target != "#head" else []
-        pictures = browser("[...document.querySelectorAll('details')].map((one) => `#${one.id}`)")
-        assert pictures[: len(set(targets))] == list(dict.fromkeys(targets))
+            assert browser.is_in_view("#head h1")
+            assert browser.text("#head b") == promise
+            assert f"1 {fault.removesuffix(' + restart')}" in browser.text(".caption:not([hidden])")
+            browser.press("Home", "ArrowRight")
+            assert browser.text("#detail h2").startswith("C asks for votes")
+            assert browser("document.querySelector('#run.scrolls')") is None
+            assert browser("document.documentElement.scrollWidth") <= size[0]
+            browser("document.getElementById('export').click()")
+            assert f'"{promise}",' in browser.text("#test")
+            browser.press("Escape")
         assert browser.errors == []
 
 
-def test_a_cell_leads_to_its_run_after_the_reader_has_left_it(page):
-    with Browser(1280, 800) as browser:
-        browser.open(page)
-        headline = browser.text("#head h1")
-        browser.click("a[href='#head']")
-        browser.press("Home", "ArrowRight", "2")
-        browser.wait_for("location.hash.includes('~')")
-        assert browser.text("#head h1") != headline
-        browser.click("a[href='#head']")
-        browser.wait_until(lambda: browser.text("#head h1") == headline)
-        assert browser.text("#walk").startswith("Your run of 2 steps is kept.")
-        assert browser.errors == []
+def test_the_test_of_each_run_fails(runs):
+    for run in runs.ordered:
+        defined = {}
+        exec(run.data["tabs"][0]["test"], defined)
+        [test] = [value for name, value in defined.items() if name.startswith("test_")]
+        with pytest.raises(CounterexampleFound, match="violated by this schedule"):
+            test()
 
 
-def test_the_address_of_a_cell_opens_its_run(page):
+def test_only_the_leading_run_has_alternative_steps_so_the_page_is_small(runs, page):
+    assert [run.data["isAbridged"] for run in runs.ordered] == [False] + [True] * (len(runs.ordered) - 1)
+    assert page.stat().st_size < 160_000
+
+
+def test_a_run_without_alternative_steps_gives_the_command_that_has_them(page, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     with Browser(1280, 800) as browser:
         browser.open(f"file://{page}#run-2")
-        assert browser("location.hash") == "#run-2"
-        assert browser.is_in_view("#run-2[open] summary")
+        assert browser.is_in_view("#run-2")
+        headline, command = browser.text("#head h1"), browser.text("#why .command")
+        browser.press("Home", "ArrowRight", "2")
+        browser.reload()
+        assert (browser.text("#head h1"), browser.text("#count")[:6]) == (headline, "Step 1")
+        assert (browser("document.querySelectorAll('.next').length"), browser.text("#detail .command")) == (
+            1,
+            command,
+        )
+        assert CliRunner().invoke(app, shlex.split(command)[1:]).exit_code == 1
+        browser("document.querySelectorAll('h1').forEach((one) => one.remove())")  # so that open waits
+        browser.open(tmp_path / "single-run.html")
+        browser.press("Home", "ArrowRight")
+        assert browser.text("#head h1") == headline
+        assert browser("document.querySelectorAll('.next').length") > 1
+
+
+def test_the_readers_run_is_kept_when_a_cell_opens_another_and_after_a_reload(page):
+    with Browser(1280, 800) as browser:
+        browser.open(page)
+        browser.press("Home", "ArrowRight", "2")
+        browser.wait_for("location.hash.includes('~')")
+        own = browser.text("#story")
+        follow(browser, "a[href='#run-2']")
+        browser.reload()
+        assert browser.text("#walk span") == "Your run of 2 steps is kept."
+        browser.click("#walk button")
+        assert (browser.text("#story"), browser.errors) == (own, [])
+
+
+def test_runs_are_listed_without_links_if_there_is_no_time_to_prepare_them(found, runs):
+    text = frontier_page(found, runs=draw_runs(found, must_abort=lambda: True))
+    assert "<li>✗ agreement: broken by 1 crash" in text
+    assert "<a " not in text
 
 
 def test_the_window_scrolls_to_the_selected_step_and_to_the_explanation(page):

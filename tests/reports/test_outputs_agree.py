@@ -184,7 +184,7 @@ def of_json(result):
 
 def of_run_page(text):
     packed = re.search(r"\beN[\w+/=]{100,}", text)[0]
-    data = json.loads(zlib.decompress(base64.b64decode(packed)))
+    data = json.loads(zlib.decompress(base64.b64decode(packed)))[0]
     tab = data["tabs"][data["chosen"]]
     caveats = [line for line in data["assumptions"] if not line.startswith("never ran: ")]
     return statement(tab["outcome"], caveats, data["notices"], tab.get("advice", []))

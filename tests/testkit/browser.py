@@ -227,6 +227,21 @@ class Browser:
             self(f"document.querySelector({json.dumps(selector)}).scrollIntoView({{block: 'center'}})")
         self.drag(selector, 0.5)
 
+    def double_click(self, selector: str) -> None:
+        """Click twice on the place of an element. The first click may have replaced it before the second."""
+        element = f"document.querySelector({json.dumps(selector)})"
+        box = self(
+            f"{element}.scrollIntoView({{block: 'nearest'}}); {element}.getBoundingClientRect().toJSON()"
+        )
+        place = {"x": box["left"] + box["width"] / 2, "y": box["top"] + box["height"] / 2}
+        for count, kind in itertools.product((1, 2), ("mousePressed", "mouseReleased")):
+            self.send("Input.dispatchMouseEvent", type=kind, button="left", clickCount=count, **place)
+
+    def reload(self) -> None:
+        """Reload the page, and wait until it shows something."""
+        self("window.isOld = true; location.reload()")
+        self.wait_for("!window.isOld && !!document.querySelector('#head h1')")
+
     def text(self, selector: str) -> str:
         """Return the text of the first element that a selector finds."""
         found: str = self(f"document.querySelector({json.dumps(selector)}).innerText")
