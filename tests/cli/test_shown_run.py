@@ -62,7 +62,7 @@ def words_in(picture):
 
 def opened_tab(page):
     packed = re.search(r'id="data">([^<]+)<', page.read_text("utf-8").replace("&quot;", '"'))[1]
-    data = json.loads(zlib.decompress(base64.b64decode(packed)))
+    data = json.loads(zlib.decompress(base64.b64decode(packed)))[0]
     return data["tabs"][data["chosen"]]
 
 

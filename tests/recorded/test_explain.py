@@ -47,7 +47,7 @@ def test_an_unmatched_line_is_reported_and_drawn(everyway, logs, tmp_path):
     assert max(map(len, result.stdout.splitlines())) <= 80
     page = (tmp_path / "run.html").read_text()
     packed = max(re.findall(r"[A-Za-z0-9+/=]{200,}", page), key=len)
-    data = json.loads(zlib.decompress(base64.b64decode(packed)))
+    data = json.loads(zlib.decompress(base64.b64decode(packed)))[0]
     assert data["command"].startswith("everyway explain 2pc C.jsonl P1.jsonl P2.jsonl")
     picture = (tmp_path / "run.svg").read_text()
     assert "Nothing explains" in picture
