@@ -54,7 +54,6 @@ def _refusal_notes(trace: Trace) -> dict[int, str]:
 
 def frame_of(trace: Trace) -> Frame:
     """Return the texts around a picture of a run. The name of the promise appears once."""
-    name = capitalized(trace.property)
     # The summary begins with the number of steps, which does not count a continuation.
     summary = f"stuck after {trace.summary}" if trace.continuation and not trace.stall else trace.summary
     scope = f"{trace.subject} · {summary.replace('stuck after 0 steps', 'stuck from the start')}"
@@ -69,7 +68,7 @@ def frame_of(trace: Trace) -> Frame:
             notes = (trace.sentence, *notes)
         else:
             ending = trace.sentence  # it describes the loop too
-    if not headline.lstrip("“").startswith((name, f"Never {trace.property}")):
+    if not headline.lstrip("“").startswith((capitalized(trace.property), capitalized(trace.claim))):
         promise = _named_promise(trace)
     elif trace.is_violation:
         promise = trace.expectation
@@ -106,10 +105,10 @@ def frame_of(trace: Trace) -> Frame:
 def _named_promise(trace: Trace) -> str:
     """Return the promise with its name. Below a headline that states the opposite, it must not read as a fact."""
     if not trace.description:
-        return f"Promise: {trace.property}"
+        return f"Promise: {trace.claim}"
     if trace.is_violation and not trace.is_forbidden:
         return f"{trace.expectation.removesuffix('.')} ({trace.property})."
-    return f"{capitalized(trace.property)}: {trace.description}"
+    return f"{capitalized(trace.claim)}: {trace.description}"
 
 
 def describe_period(trace: Trace) -> str:

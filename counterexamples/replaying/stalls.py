@@ -79,5 +79,5 @@ def _reworded(trace: Trace, goal: MissedGoal, owed_from: int) -> Trace:
     sentence = f"{capitalized(words, trace.initial)}."
     if trace.loop is not None:
         sentence += f" {describe_miss(len(trace.steps), trace.loop, '')}"
-    promise = f"{capitalized(trace.property)}: {trace.description}" if trace.description else ""
+    promise = f"{capitalized(trace.claim)}: {trace.description}" if trace.description else ""
     return evolve(trace, lead="", sentence=sentence, promise=promise, evidence=notes)

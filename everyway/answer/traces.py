@@ -107,7 +107,7 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
         if isinstance(system, System) and verdict.stall.ignored:
             system = system.ignoring(verdict.stall.ignored)
         trace = replayed_lockout(system, goal, schedule, partial(_find_round, verdict))
-    headline = f"{capitalized(trace.property)}: {verdict.stall.headline or verdict.why}"
+    headline = f"{capitalized(trace.claim)}: {verdict.stall.headline or verdict.why}"
     if isinstance(system, System) and (states := verdict.loop_states):
         trace = evolve(trace, lasting=describe_lasting(system, states, 0))
     return evolve(

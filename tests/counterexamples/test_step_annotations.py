@@ -54,6 +54,19 @@ def test_only_the_cause_and_the_breaking_step_are_marked():
     assert frame_of(trace).promise == "Expected: No two nodes decide differently (agreement)."
 
 
+@pytest.mark.parametrize(
+    ("docstring", "subtitle"),
+    [("C always waits.", "Never a decision: C always waits."), (None, "Promise: never a decision")],
+)
+def test_the_subtitle_keeps_the_never_of_a_promise(docstring, subtitle):
+    def a_decision(world):
+        return world["C"].decision is not None and "C has decided"
+
+    a_decision.__doc__ = docstring
+    report = check(TwoPhaseCommit(participants=1), never(a_decision), crashes=0)
+    assert frame_of(report.trace(report.verdicts[0])).promise == subtitle
+
+
 def test_the_message_that_a_timeout_overtook_is_drawn():
     _, trace = run_of(ThreePhaseCommit.variants()["as-noted"](), "agreement", premature=1)
     (late,) = [group for group in lay_out_picture(trace).stopped if not group.is_incidental]
