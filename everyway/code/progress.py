@@ -31,7 +31,7 @@ class Progress:
             "is_paused",
             "positions",
         ),
-        *("served", "snapshot", "unknown"),
+        *("served", "snapshot", "task_count", "unknown"),
     )
 
     def __init__(self, run: ProcessRun, history: History) -> None:
@@ -39,6 +39,7 @@ class Progress:
         self.positions, self.due, self.is_paused = run.positions, run.due, run.is_paused
         self.callers, self.callees = run.callers, run.callees
         self.served = run.served
+        self.task_count = run.task_count
         self.breakable = {
             (callee, number): (request, errors)
             for callee, number, request, clauses in run.guarded_calls()

@@ -2,7 +2,7 @@
 
 import math
 from bisect import bisect_left
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Sized
 from functools import cache
 from typing import Any
@@ -17,8 +17,8 @@ from everyway.language.semantics.bound import Bound, size_of
 from everyway.language.world import World
 from everyway.support.naming import shown, truncate
 
-MIN_NEW_VALUES = 3
-"""Number of new values in the second half of the search that count as growth."""
+MIN_SIZES = 10
+"""A part that has had fewer sizes is not reported as growing: it may be a status that is coded as a number."""
 MIN_INCREASES = 5
 """A part grows steadily if its largest size increases at this many depths, and in each quarter of a search's depth."""
 MIN_DEPTH = 12
@@ -127,9 +127,9 @@ class MessageCount:
 
 
 def fastest_growing(states: Sequence[Any]) -> Growth | None:
-    """Return the part of the state with the most new values in the second half of the visited states.
+    """Return the part of the state whose largest size has risen most often in the second half of the visited states.
 
-    None if no part had more than a few, as in a state space that is large but finite.
+    None if no part has become ever larger. New values alone mean nothing: a large finite space keeps producing them.
     """
     late = len(states) // 2
     return growing_part(
@@ -141,29 +141,35 @@ def fastest_growing(states: Sequence[Any]) -> Growth | None:
 
 def growing_part(values: Iterable[tuple[str, Any, bool]]) -> Growth | None:
     """Like ``fastest_growing``, for triples of part name, value, and whether it was seen in the second half."""
-    seen: dict[str, set[Any]] = {}
-    new: dict[str, int] = {}
-    latest: dict[str, Any] = {}
+    seen: dict[str, set[Any]] = defaultdict(set)
+    sizes: dict[str, list[float]] = defaultdict(list)
+    late_increases: Counter[str] = Counter()
+    largest: dict[str, Any] = {}
     for name, value, is_late in values:
-        if name == "faults left":
-            continue  # many kinds of faults give many values, but budgets only fall
-        known = seen.setdefault(name, set())
-        if value not in known:
-            known.add(value)
-            if is_late:
-                new[name] = new.get(name, 0) + 1
-                latest[name] = value
-    if max(new.values(), default=0) < MIN_NEW_VALUES:
+        if value in seen[name]:
+            continue
+        seen[name].add(value)
+        size = _size_or_length(value)
+        if not sizes[name] or size > sizes[name][-1]:
+            sizes[name].append(size)
+            late_increases[name] += is_late
+            largest[name] = value
+    growing = [name for name in sizes if len(sizes[name]) >= MIN_SIZES and late_increases[name]]
+    if not growing:
         return None
     # Break ties in favour of the part with fewer values, which is usually a single field.
-    component = max(new, key=lambda name: (new[name], -len(seen[name])))
-    return Growth.of(component, len(seen[component]), latest[component])
+    component = max(growing, key=lambda name: (late_increases[name], -len(seen[name])))
+    return Growth.of(component, len(seen[component]), largest[component])
+
+
+def _size_or_length(value: Any) -> float:
+    return max(size_of(value), len(value)) if isinstance(value, str) else size_of(value)
 
 
 def steadily_growing(values: Iterable[tuple[str, Any, int]], depth: int) -> Growth | None:
     """Return a part whose size has increased throughout a breadth-first search.
 
-    This is stricter than ``growing_part``: a large finite model keeps producing new values too, but not larger ones.
+    It needs fewer sizes than ``growing_part``, and counts values of equal size as one.
 
     Args:
         values: triples of part name, value, and a depth at which it was seen, in the order of depth.
@@ -193,7 +199,7 @@ def steadily_growing(values: Iterable[tuple[str, Any, int]], depth: int) -> Grow
         return not isinstance(largest[name], MessageCount), len(increases[name])
 
     name = max(sorted(growing), key=priority)
-    return Growth.of(name, len(seen[name]), largest[name])
+    return Growth.of(name, len(set(map(size, seen[name]))), largest[name])
 
 
 def extra_work_per_call(state: Any) -> float:

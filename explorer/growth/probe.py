@@ -24,7 +24,7 @@ from everyway.language.semantics.bound import MESSAGES, Bound, size_of
 from everyway.language.semantics.definition import UndeliverableCap
 from everyway.language.shared import Shared
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem, initial_nodes, with_bound
+from everyway.language.transition_system import TransitionSystem, with_bound
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
 from everyway.support.shell import command_line
@@ -207,8 +207,8 @@ class GrowthProbe:
         """
         growth, parts = None, list[GrowingPart]()
         system, patience = self._system, self._patience
-        if not self._starts or any(node._runs() for node in initial_nodes(system).values()):
-            return None  # the state of a node that runs code is its history
+        if not self._starts:
+            return None
         try:
             while (end := self._endless_run(boundary_of(system) or (lambda _: True), patience)) is not None:
                 name = self._cause(end.records)

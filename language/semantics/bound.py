@@ -26,7 +26,7 @@ import attrs
 from attrs import frozen
 
 from everyway.language.handler import message_types
-from everyway.language.node import Node
+from everyway.language.node import Node, role_of
 from everyway.language.variables import VariableLayout
 from everyway.language.workers import values_in_workers
 from everyway.support.errors import UsageError, did_you_mean
@@ -134,15 +134,21 @@ class StateParts:
     observers: tuple[str, ...] = ()
 
     def names(self) -> list[str]:
-        """Return one name for each part, without ``len``. Nodes of one class share theirs, which preserves symmetry."""
-        counts = Counter(map(type, self.nodes))
+        """Return one name for each part, without ``len``. Nodes of one kind share theirs, which preserves symmetry."""
         fields = dict.fromkeys(
-            f"{node.id if counts[type(node)] == 1 else type(node).__name__}.{name}"
+            f"{self._name_of_kind(node)}.{name}"
             for node in self.nodes
             for name in node._part_names()
             if name != "other_workers"  # the bound on a field applies to each worker
         )
         return [*fields, *self.layout.places, *self.observers, *self.message_names()]
+
+    def _name_of_kind(self, node: Node) -> str:
+        """Return the name of a node, or one that it shares with the others of its class that run the same code."""
+        code = tuple(node._runs())
+        if sum(type(other) is type(node) and tuple(other._runs()) == code for other in self.nodes) == 1:
+            return node.id
+        return role_of(type(node)) if code else type(node).__name__
 
     def message_names(self) -> list[str]:
         """Return the names of the parts that are in flight."""

@@ -103,7 +103,7 @@ def test_a_bound_limits_the_attribute_of_the_fake(name, engine):
 
 
 def test_a_bound_cannot_name_a_member():
-    with pytest.raises(UsageError, match=r"no part 'db.calls'.* Known: user.results, db.state, "):
+    with pytest.raises(UsageError, match=r"no part 'db.calls'.* Known: user.results, user.tasks, db.state, "):
         check(counting(Order), always(is_not_two), bound="db.calls=1")
 
 

@@ -4,8 +4,9 @@ import pytest
 from testkit.agreement import WAYS
 from testkit.counters import Counter, Flooding, Pair
 
-from everyway import Limits, System
+from everyway import Limits, Map, System
 from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.growth.parts import growing_part
 from everyway.models.gray_lamport import TwoPhase
 
 
@@ -28,3 +29,19 @@ def test_the_growing_part_of_the_state_is_named(way, kind, growing):
 @pytest.mark.parametrize("way", WAYS)
 def test_a_finite_space_reports_no_growth(way):
     assert TableSearch(System(TwoPhase(3)), **way).run().growth() is None
+
+
+@pytest.mark.parametrize(
+    ("value_at", "grows"),
+    [
+        (lambda step: step, True),
+        (lambda step: "a" * step, True),
+        (lambda step: Map({"log": (0,) * step}), True),
+        (lambda step: min(step, 15), False),  # it has reached its limit in the first half
+        (lambda step: max(0, step - 30), False),  # a status that is coded as a number
+        (lambda step: Map({1: "ABCDEF"[step // 6], 2: "ABCDEF"[step % 6]}), False),
+    ],
+)
+def test_only_a_part_with_ever_larger_values_is_said_to_grow(value_at, grows):
+    growth = growing_part(("part", value_at(step), step >= 18) for step in range(36))
+    assert (growth is not None) is grows

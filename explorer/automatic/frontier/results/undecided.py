@@ -13,7 +13,7 @@ from everyway.explorer.automatic.frontier.knowledge.implications import (
 from everyway.explorer.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.decide.after_faults import AFTER_FAULTS, describe_obstacle
-from everyway.explorer.growth.parts import Growth
+from everyway.explorer.growth.parts import MIN_SIZES, Growth
 from everyway.explorer.growth.probe import probe_growth, with_room_for_jumps
 from everyway.explorer.verdict import Verdict, weakest
 
@@ -133,6 +133,8 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
     is_hurried = climb.ended_by in _HURRIED and config != evidence.space.default
     if in_search is not None and in_search.parts:
         return with_room_for_jumps(in_search, evidence.check_at(config).system)
+    if in_search is not None and not in_search.is_message_count and in_search.values < MIN_SIZES:
+        in_search = None
     # A random run ignores time bounds, and takes too long for each fault.
     if evidence.time_mode.is_timed:  # a counter of ticks rises throughout a search that ends before it wraps
         return in_search if in_search is not None and in_search.is_message_count else None
