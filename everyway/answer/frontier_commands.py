@@ -12,7 +12,7 @@ from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.explorer.automatic.frontier.frontier import Break, Ending, Frontier, Standing
 from everyway.explorer.automatic.frontier.space.budgets import is_within, only
 from everyway.explorer.check import Check
-from everyway.explorer.conclusion.more_copies import TWO_COPIES_UNFINISHED
+from everyway.explorer.conclusion.obligations import Obligation
 from everyway.explorer.engines.timed.zone_search import DECIDED, obstacle_to_progress
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -59,7 +59,9 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
         return
     names = [prop.name for prop in undecided] if len(undecided) < len(frontier.standings) else None
     if isinstance(check.system, System) and any(standing.why for standing in frontier.standings):
-        lacks_two = all(standing.why in ("", TWO_COPIES_UNFINISHED) for standing in frontier.standings)
+        lacks_two = all(
+            standing.why in ("", Obligation.TWO_COPIES.reason()) for standing in frontier.standings
+        )
         copies = 2 if lacks_two else 2 * max(MAX_COPIES, check.system.copy_bound)
         more_copies = evolve(check, system=check.system.replace(copies=copies))
         yield command_of(more_copies, model, names, is_automatic=True)

@@ -41,12 +41,17 @@ class Route(Enum):
     SINGLE_FIRST = auto()
     """One check without faults, which follows the search options, and then the automatic search."""
 
+    @property
+    def has_preliminary_check(self) -> bool:
+        """Whether the automatic search may follow the single check, and then meets the obligations of a pass."""
+        return self is Route.SINGLE_FIRST
+
     def ends_with(self, report: Report) -> bool:
         """Return whether the single check is the last search: on ``SINGLE_FIRST``, after a bug or at a limit.
 
         A fault may still reach a goal that it has missed, or use a part that seems dead.
         """
-        if self is Route.SINGLE or not report.verdicts:
+        if not self.has_preliminary_check or not report.verdicts:
             return True
         failed = [one for one in report.verdicts if one.outcome is not Outcome.HOLDS]
         if failed and (report.stopped_by or not report.is_complete):

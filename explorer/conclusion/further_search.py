@@ -14,6 +14,8 @@ from everyway.explorer.engine import Allowance, Explored, stopping_at_work
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.verdict import Outcome, UndecidedBy, Verdict
 
+from .obligations import work_left
+
 MIN_WORK, WORK_FACTOR = 20.0, 10
 """The limit of each search, in units of about a second: this much, or this multiple of the first search."""
 WORK_AFTER_VIOLATION = 1.0
@@ -36,21 +38,20 @@ class FurtherSearches:
     def __init__(self, first: Decision[Explored], allowance: Allowance, began: float) -> None:
         has_violation = any(verdict.outcome is Outcome.VIOLATED for verdict in first.verdicts)
         least = WORK_AFTER_VIOLATION if has_violation else MIN_WORK
-        self._max_work = max(least, WORK_FACTOR * first.search.statistics.work)
+        self._share = max(least, WORK_FACTOR * first.search.statistics.work)
+        self._spent = 0.0
         self._allowance, self._began = allowance, began
 
     def decide(self, check: Check) -> Decision[Explored]:
         """Search a check until its promises are decided. If the audit does not finish, none of them holds."""
-        outer = self._allowance
+        outer, max_work = self._allowance, min(self._share, work_left(self._share, self._spent))
 
         def reason_to_stop(statistics: Statistics) -> StopReason | None:
-            return (
-                StopReason.MAX_WORK if statistics.work >= self._max_work else outer.reason_to_stop(statistics)
-            )
+            return StopReason.MAX_WORK if statistics.work >= max_work else outer.reason_to_stop(statistics)
 
         allowance = evolve(
             outer,
-            max_work=min(outer.max_work, self._max_work),
+            max_work=min(outer.max_work, max_work),
             spent_seconds=time.monotonic() - self._began,
             max_states_with_violation=min(outer.max_states_with_violation, MAX_STATES_WITH_VIOLATION),
             reason_to_stop=reason_to_stop,
@@ -58,6 +59,7 @@ class FurtherSearches:
         )
         check = evolve(check, spill=None, stop_when_decided=True)
         decision = decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.SMALL)
+        self._spent += decision.search.statistics.work
         return (
             decision if decision.audit.is_finished else decision.with_verdicts(_unaudited(decision.verdicts))
         )

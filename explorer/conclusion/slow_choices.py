@@ -12,7 +12,6 @@ from typing import cast
 from attrs import evolve
 
 from everyway.explorer.check import Check
-from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.decide import Decision
 from everyway.explorer.engine import Explored
 from everyway.explorer.engines.bounded_search import schedule_of_error
@@ -20,7 +19,6 @@ from everyway.explorer.engines.reference.sample import Sample
 from everyway.explorer.portfolio.adapters.reduced import REDUCED
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.explorer.verdict import Outcome, Path, UndecidedBy, Verdict, Visit
-from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action
 from everyway.language.semantics.timeouts.overtaken_choices import (
     choices_pending_at,
@@ -35,6 +33,7 @@ from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
 from .early_timeouts import waiting_promises, with_early_timeouts, with_passes
+from .obligations import Obligation
 
 SAMPLE_WORK = 300
 """The size of the sample that shows which choices are awaited, in steps of the reference semantics."""
@@ -66,22 +65,40 @@ def has_only_early_timers(system: System) -> bool:
     return all(system.may_strike("premature", name) for name in system.nodes_with_timeouts)
 
 
-def awaited_in_run(system: System, path: Path) -> set[str]:
-    """Return the choices that a timeout of a run overtakes although it awaits them. Such a run is not real."""
+def search_until_real[Result](
+    system: System,
+    names: frozenset[str],
+    search: Callable[[frozenset[str]], Result],
+    runs_of: Callable[[Result], Iterable[Path | None]],
+) -> Result | None:
+    """Search with some slow choices, and again without those that a run has overtaken although they are awaited.
+
+    Returns the first result whose runs are all real, or None if no choice is left. Raises the ``ModelError`` of a
+    search if its run is real.
+    """
+    while names:
+        try:
+            result = search(names)
+        except ModelError as error:
+            if not (awaited := names & _awaited_in(system, [schedule_of_error(error)])):
+                where = f"This happens if a timeout fires before {enumerated(sorted(names), 'or')}."
+                raise ModelError.with_remark(error, where) from error
+        else:
+            if not (awaited := names & _awaited_in(system, runs_of(result))):
+                return result
+        names -= awaited
+    return None
+
+
+def _awaited_in(system: System, runs: Iterable[Path | None]) -> set[str]:
+    """Return the choices that a timeout overtakes in some run although it awaits them. Such a run is not real."""
     return {
         name
-        for before, step in pairwise(path)
+        for run in runs
+        for before, step in pairwise(run or ())
         for name, is_awaited in choices_pending_at(system, cast(World, before.state), step.action)
         if is_awaited
     }
-
-
-def awaited_in_error(system: System, error: ModelError, names: frozenset[str]) -> frozenset[str]:
-    """Return those of some slow choices that make the run of an error unreal. If there are none, raise the error."""
-    if awaited := names & awaited_in_run(system, schedule_of_error(error)):
-        return awaited
-    where = f"This happens if a timeout fires before {enumerated(sorted(names), 'or')}."
-    raise ModelError.with_remark(error, where) from error
 
 
 def as_overtaking(verdict: Verdict, names: frozenset[str]) -> Verdict:
@@ -95,14 +112,6 @@ def as_overtaking(verdict: Verdict, names: frozenset[str]) -> Verdict:
     )
 
 
-def describe_unfinished(names: Iterable[str]) -> str:
-    """Return why a promise is undecided if the search with slow choices has not decided it."""
-    return (
-        f"holds if timeouts wait for {enumerated(sorted(names))}, but the search in which they fire first did not "
-        f"finish; give each timer awaiting= or after=, or a bound if a counter keeps growing"
-    )
-
-
 def decide_with_slow_choices(
     check: Check, first: Decision[Explored], search: Callable[[Check], Decision[Explored]] | None
 ) -> Decision[Explored]:
@@ -113,46 +122,35 @@ def decide_with_slow_choices(
     promises = [verdict.property for verdict in first.verdicts if _needs_search(check, verdict, first)]
     if not promises or first.audit.difference or not (names := choices_to_overtake(check.system)):
         return first
-    revised: dict[Property, Verdict] = {}
-    while promises and names:
-        if search is None:
-            found = [Verdict(prop, Outcome.UNKNOWN, undecided_by=UndecidedBy.LIMIT) for prop in promises]
-        else:
-            found, awaited = _search_once(
-                evolve(check, properties=promises), names, search, first.search.statistics
-            )
-            if awaited:
-                names -= awaited
-                continue
-        revised = {
-            verdict.property: _reported(verdict, names) for verdict in found if not _is_unbroken(verdict)
-        }
-        break
-    return first.with_verdicts(revised.get(verdict.property, verdict) for verdict in first.verdicts)
+    if search is None:
+        return _revised(first, [Obligation.SLOW_CHOICES.unmet(prop, names) for prop in promises])
 
+    def search_with(choices: frozenset[str]) -> tuple[System, Decision[Explored]]:
+        slow = check.system.with_slow_choices(choices)
+        return slow, search(evolve(check, system=slow, properties=promises))
 
-def _search_once(
-    check: Check, names: frozenset[str], search: Callable[[Check], Decision[Explored]], seen: Statistics
-) -> tuple[list[Verdict], frozenset[str]]:
-    """Search with some optional choices. Return the verdicts, and the choices that a run has wrongly overtaken."""
-    slow = evolve(check, system=check.system.with_slow_choices(names))
-    try:
-        decision = search(slow)
-    except ModelError as error:
-        return [], awaited_in_error(check.system, error, names)
+    found = search_until_real(check.system, names, search_with, lambda result: _runs_of(result[1]))
+    if found is None:
+        return first
+    slow, decision = found
     verdicts = decision.verdicts
-    runs = [(one.unconfirmed.verdict if one.unconfirmed else one).path or () for one in verdicts]
-    if awaited := names & {name for run in runs for name in awaited_in_run(check.system, run)}:
-        return [], awaited
-    if any(
-        one.outcome is Outcome.VIOLATED for one in verdicts
-    ):  # no notice may call the steps of its run unused
+    if any(one.outcome is Outcome.VIOLATED for one in verdicts):
+        seen = first.search.statistics  # no notice may call the steps of its run unused
         seen.action_counts |= decision.search.statistics.action_counts
         seen.sent |= decision.search.statistics.sent
-    if waiting := waiting_promises(slow.system, verdicts):
+    if waiting := waiting_promises(slow, verdicts):
         early = search(evolve(check, system=with_early_timeouts(check.system), properties=waiting))
         verdicts = with_passes(verdicts, [one.property.name for one in early.verdicts if _is_unbroken(one)])
-    return list(verdicts), frozenset()
+    return _revised(first, [_reported(one, slow.slow_choices) for one in verdicts if not _is_unbroken(one)])
+
+
+def _runs_of(decision: Decision[Explored]) -> list[Path | None]:
+    return [(one.unconfirmed.verdict if one.unconfirmed else one).path for one in decision.verdicts]
+
+
+def _revised(first: Decision[Explored], verdicts: Iterable[Verdict]) -> Decision[Explored]:
+    revised = {verdict.property: verdict for verdict in verdicts}
+    return first.with_verdicts(revised.get(verdict.property, verdict) for verdict in first.verdicts)
 
 
 def _needs_search(check: Check, verdict: Verdict, first: Decision[Explored]) -> bool:
@@ -173,4 +171,4 @@ def _is_unbroken(verdict: Verdict) -> bool:
 def _reported(verdict: Verdict, names: frozenset[str]) -> Verdict:
     if verdict.outcome is Outcome.VIOLATED:
         return as_overtaking(verdict, names)
-    return Verdict(verdict.property, Outcome.UNKNOWN, why=describe_unfinished(names))
+    return Obligation.SLOW_CHOICES.unmet(verdict.property, names)

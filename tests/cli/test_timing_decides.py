@@ -8,6 +8,7 @@ from typer.testing import CliRunner
 
 from everyway.cli.program import app
 from everyway.explorer.conclusion import more_copies
+from everyway.explorer.conclusion.obligations import Obligation
 from everyway.language import System
 from everyway.proofs.timing import region
 from everyway.proofs.timing.chosen_bound import with_chosen_bound
@@ -60,7 +61,7 @@ def test_an_unfinished_search_with_two_copies_leaves_a_region_undecided(solve, m
     monkeypatch.setattr(more_copies, "TIMED_WORK", 0.001)
     monkeypatch.setattr(more_copies, "TIMED_WORK_FACTOR", 0)
     code, answer = solve("Queue", *ANY_PARTITION)
-    assert (code, answer["stopped"]) == (3, more_copies.TWO_COPIES_UNFINISHED)
+    assert (code, answer["stopped"]) == (3, Obligation.TWO_COPIES.reason())
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ from testkit.random_timed_cases import random_case, random_liveness_case
 
 from everyway import Limits, Outcome, check
 from everyway.explorer import Check
-from everyway.explorer.conclusion.more_copies import TWO_COPIES_UNFINISHED
+from everyway.explorer.conclusion.obligations import Obligation
 from everyway.explorer.engines.timed import reachable, stores
 from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.explorer.engines.timed.stores import Merging
@@ -23,7 +23,10 @@ def outcomes(case, min_zones, many_rounds=reachable.MANY_ROUNDS):
     """Return the outcome of each promise if hulls are tried from that many zones on. Each run is replayed."""
     with mock.patch.multiple(reachable, MIN_ZONES=min_zones, MANY_ROUNDS=many_rounds, ZONES_PER_WORLD=0):
         report = check(case.model, limits=LIMITS, **case.options)
-    assume(report.is_complete and all(verdict.why != TWO_COPIES_UNFINISHED for verdict in report.verdicts))
+    assume(
+        report.is_complete
+        and all(verdict.why != Obligation.TWO_COPIES.reason() for verdict in report.verdicts)
+    )
     for verdict in report.verdicts:
         if verdict.outcome is Outcome.VIOLATED and verdict.path is not None:
             report.trace(verdict)

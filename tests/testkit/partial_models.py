@@ -16,12 +16,12 @@ def turn_off_rules_for_whole_designs(monkeypatch):
     monkeypatch.setattr(f"{CONCLUSION}.rules.empty_promises", lambda *_: ())
     monkeypatch.setattr(f"{CONCLUSION}.slow_choices.required_choices", lambda _: frozenset())
     monkeypatch.setattr(
-        "everyway.explorer.automatic.frontier.further_safety._Searches.with_cut", lambda *_: ()
+        "everyway.explorer.automatic.frontier.further.FurtherClimbs._with_cut", lambda *_: None
     )
     monkeypatch.setattr(
         "everyway.explorer.automatic.frontier.results.merging._goals_of_duplicates", lambda _: ()
     )
-    for module in ("planning.stages.safety", "results.withheld_passes", "results.further_results"):
+    for module in ("planning.stages.safety", "results.further_results"):
         monkeypatch.setattr(
             f"everyway.explorer.automatic.frontier.{module}.needs_more_copies", _needs_copies_under_durations
         )
@@ -38,7 +38,7 @@ def turn_off_rules_for_whole_designs(monkeypatch):
 
 def try_only_named_faults(monkeypatch):
     """Make an assertion, or a command with a search option, mean "no faults" if it names no budget."""
-    monkeypatch.setattr("everyway.api.route.Route.ends_with", lambda *_: True)
+    monkeypatch.setattr("everyway.api.route.Route.has_preliminary_check", False)
     monkeypatch.setattr("everyway.testing.names_a_budget", lambda _: True)
 
 

@@ -21,9 +21,7 @@ Each part imports only those above it. ``README.md`` says where a new stage, axi
 - ``agenda.py``: the waiting requests, and those that a result calls for.
 - ``dispatcher.py``: submits them, and takes their results in order.
 - ``climb.py``: the main loop, which connects the parts above.
-- ``fair_repairs.py``: repeats it with fair restarts and heals, for the promises that fail without these.
-- ``assumed_outages.py``: repeats it without the effects of outages, for the promises that assume these away.
-- ``further_safety.py``: repeats it for the passes of safety, with slow choices and under one cut.
+- ``further.py``: repeats it in changed systems, such as with slow choices or fair repairs.
 - ``smaller_checks.py``: runs its first stages beside a long single check, one check at a time.
 - ``results/``: builds that result, and the progress of a running search. Reports see only these two values.
 """

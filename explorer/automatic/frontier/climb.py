@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from typing import NamedTuple
 
+from everyway.explorer.conclusion.obligations import Obligation
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.inspection import monitoring
@@ -48,12 +49,14 @@ from .space.configurations import Configuration, is_below
 
 
 class FurtherSearch(NamedTuple):
-    """A finished search that some passes of another one need; see ``further_safety.py``."""
+    """The search for an obligation of another one; see ``further.py``."""
 
+    obligation: Obligation
     climb: Climb
-    cells: Mapping[Configuration, Collection[str]]
-    """The configurations that it had to decide, each with the names of the promises."""
-    why_unfinished: str
+    names: Collection[str]
+    """The promises that it checks."""
+    cells: Mapping[Configuration, Collection[str]] = frozendict()
+    """For a pass of safety: the configurations that it must decide, each with the names of the promises."""
 
     def bugs(self) -> dict[str, list[Configuration]]:
         """Return for each promise the configurations with a bug, among those that it had to decide or below them."""
@@ -68,7 +71,7 @@ class FurtherSearch(NamedTuple):
 
 
 class Climb:
-    """One automatic search.
+    """One automatic search. It runs no further searches unless ``FurtherClimbs`` adds them.
 
     Args:
         model: the model with its default parameters.
@@ -80,7 +83,6 @@ class Climb:
         work: the work budget; see ``work.py``.
         stop_at_bug: whether to end soon after a bug has been found and minimised.
         is_quick: whether to leave out the stages that are not about the table.
-        only_cells: whether to decide only the cells that a pass needs.
         novelty_seed: the seed of the novelty search.
         max_memory: the memory limit of each process, in bytes.
         executor: runs the checks; by default they run in this process.
@@ -104,7 +106,6 @@ class Climb:
         work: float = math.inf,
         stop_at_bug: bool = False,
         is_quick: bool = False,
-        only_cells: bool = False,
         novelty_seed: int = 0,
         max_memory: int | None = None,
         executor: Executor | None = None,
@@ -115,16 +116,9 @@ class Climb:
         self.limits = ClimbLimits(within, work)
         self.budget = self.limits.budget
         self.plan = Plan(
-            PlanState(
-                self.evidence,
-                self.history,
-                self.budget,
-                goals,
-                novelty_seed,
-                is_quick=is_quick,
-                only_cells=only_cells,
-            )
+            PlanState(self.evidence, self.history, self.budget, goals, novelty_seed, is_quick=is_quick)
         )
+        self.max_memory, self.executor = max_memory, executor
         self.agenda = Agenda(self.plan.state, self.limits)
         self.dispatcher = Dispatcher(
             self.plan,
@@ -132,20 +126,17 @@ class Climb:
             self.limits,
             max_memory=max_memory,
             executor=executor,
-            on_progress=self._report,
+            on_progress=self.report_progress,
         )
         self.ended_by: Ending | None = None
         """None while the search is running."""
         self.between_batches: Callable[[], None] = lambda: None
         """Called while no check is running. It may run another search with the same workers."""
-        self.search_further: Callable[[], None] = lambda: None
-        """Called before each batch, and at the end of the search however it ends. It may set ``further``."""
-        self.with_repairs: dict[str, Climb] = {}
-        """For each promise that fails while a fault lasts, the search with fair repairs; see ``fair_repairs.py``."""
-        self.within_assumptions: dict[str, Climb] = {}
-        """For each promise with a known limit from the effects of an outage, the search without these effects."""
-        self.further: Sequence[FurtherSearch] | None = ()
-        """The further searches for its passes of safety; None if they are still to run."""
+        self.before_batch: Callable[[], None] = lambda: None
+        """Like that, but called once the plan has chosen the next batch, and at the end however the search ends."""
+        self.further: list[FurtherSearch] = []
+        self.owes_safety = False
+        """Whether the further searches for its passes of safety are still to run."""
         self.has_counterexample = False
         """Whether a violation is minimised and ready to show. The first progress callback that sees this is called
         between two checks, so it may call the model."""
@@ -171,7 +162,7 @@ class Climb:
             lower_given_faults(self.evidence, self.limits.deadline)
             if self.ended_by is Ending.DONE:  # shrinking may have changed which faults a run needs
                 self.between_batches()
-            self.search_further()
+            self.before_batch()
         except KeyboardInterrupt:
             self.ended_by = Ending.INTERRUPT
         except MemoryError:
@@ -182,6 +173,11 @@ class Climb:
             self.limits.stop()
             if self.dispatcher.journal is not None:
                 self.dispatcher.journal.close()
+
+    def search_for(self, obligation: Obligation, name: str) -> Climb | None:
+        """Return the further search that has checked a promise for an obligation, if there is one."""
+        found = (one for one in self.further if one.obligation is obligation and name in one.names)
+        return next((one.climb for one in found), None)
 
     def end_after_bug(self) -> None:
         """If the search is to end soon after a bug, reduce its budget, and cancel the checks that would delay that."""
@@ -196,7 +192,8 @@ class Climb:
             return MAX_TIMED_WORK_AFTER_BUG
         return min(max(TIMED_WORK_AFTER_BUG, self.budget.spent - QUICK_BUG_WORK), MAX_TIMED_WORK_AFTER_BUG)
 
-    def _report(self, *_: object) -> None:
+    def report_progress(self, *_: object) -> None:
+        """Call the progress callback."""
         if self._on_progress is not None:
             self._on_progress(self)
 
@@ -204,7 +201,7 @@ class Climb:
         for batch in self.plan.batches():
             if self.dispatcher.journal is not None and self.dispatcher.journal.has_other_plan:
                 self._add_stored_results()
-            self.search_further()
+            self.before_batch()
             self._announce_table()
             if (ending := self._run_batch(batch)) is not None:
                 return ending
@@ -251,21 +248,21 @@ class Climb:
             shrink_violations(self.evidence, self.limits.deadline)
             lower_given_faults(self.evidence, self.limits.deadline)
             self.has_counterexample = True
-            self._report()
+            self.report_progress()
 
     def _announce_stall(self) -> None:
         if self.has_stall_to_show:
             return
         if stalls_without_faults(self.evidence) and not has_found_bug(self.evidence):
             self.has_stall_to_show = True
-            self._report()
+            self.report_progress()
 
     def _announce_table(self) -> None:
         if not self.has_final_table and self.plan.is_table_final and self.plan.looks_for:
             shrink_violations(self.evidence, self.limits.deadline)
             lower_given_faults(self.evidence, self.limits.deadline)
             self.has_final_table = True
-            self._report()
+            self.report_progress()
 
     def _add_stored_results(self) -> None:
         """Add the results in the journal that the plan has not asked for.

@@ -149,6 +149,8 @@ class Dispatcher:
             job.future.cancel()
             result = CheckResult.aborted(StopReason.MAX_SECONDS)
         self._running.popleft()
+        if isinstance(result, TaskFailure) and job.task.template.slow_choices and not job.is_deferred:
+            result = run(job.task)  # a worker's error lacks its run, which says whether it is real
         if isinstance(result, TaskFailure):
             self._agenda.add_failure(request, result)
             return

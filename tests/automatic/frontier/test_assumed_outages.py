@@ -8,7 +8,7 @@ from testkit.outage_designs import Beat, Failover, Primary, SentOnce, Standby
 
 from everyway import Outcome, assume, choice, climb, durable, on, timeout
 from everyway.answer.frontier_commands import deciding_commands
-from everyway.explorer.automatic.frontier import assumed_outages
+from everyway.explorer.automatic.frontier import further
 
 
 def searched(model):
@@ -97,5 +97,5 @@ def test_a_known_limit_does_not_hide_a_bug_that_needs_only_delays():
 
 
 def test_the_promise_is_undecided_until_the_second_search_has_decided_it(monkeypatch):
-    monkeypatch.setattr(assumed_outages, "search_within_assumptions", lambda *_, **__: None)
+    monkeypatch.setattr(further.FurtherClimbs, "_search_after_failures", lambda _: None)
     assert searched(NeedsDetector())[0] is Outcome.UNKNOWN

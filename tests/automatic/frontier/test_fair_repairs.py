@@ -154,7 +154,7 @@ def test_the_second_search_uses_the_tables_of_the_first():
             return search(Right).repair_work > 0, built.call_count
 
     has_searched, tables = count_tables()
-    with mock.patch("everyway.explorer.automatic.frontier.fair_repairs.search_with_repairs"):
+    with mock.patch("everyway.explorer.automatic.frontier.further.FurtherClimbs._search_after_failures"):
         assert (has_searched, count_tables()) == (True, (False, tables))
 
 

@@ -267,7 +267,7 @@ def only_short_explicit_checks(monkeypatch):
 
 @pytest.mark.usefixtures("only_short_explicit_checks")
 def test_an_open_cell_is_confirmed_after_the_last_fault():
-    search = Climb(FairRepairs(), CheckTemplate(None, ()), only_cells=True)
+    search = Climb(FairRepairs(), CheckTemplate(None, ()), work=100)
     search.run()
     assert any("repaired" in names for names in search.evidence.reduced.values())
 

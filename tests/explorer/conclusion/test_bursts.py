@@ -9,6 +9,7 @@ from everyway import Outcome, Timing, check, climb
 from everyway.api.recheck import recheck_commands
 from everyway.explorer.automatic.frontier.planning.stages import durations
 from everyway.explorer.conclusion import more_copies
+from everyway.explorer.conclusion.obligations import Obligation
 from everyway.testing import CounterexampleFound, assert_survives
 
 
@@ -39,7 +40,7 @@ def test_an_unfinished_search_with_two_copies_withholds_the_pass(monkeypatch, co
     monkeypatch.setattr(more_copies, "TIMED_WORK", 0.001)
     monkeypatch.setattr(more_copies, "TIMED_WORK_FACTOR", 0)
     [verdict] = check(Burst(4), partitions=1, losses=0, copies=copies, timing=lasting("9s")).verdicts
-    assert (verdict.outcome, verdict.why) == (outcome, "" if copies else more_copies.TWO_COPIES_UNFINISHED)
+    assert (verdict.outcome, verdict.why) == (outcome, "" if copies else Obligation.TWO_COPIES.reason())
 
 
 def test_an_analysis_that_is_cut_short_after_a_complete_search_withholds_the_pass(monkeypatch):
@@ -55,7 +56,7 @@ def test_an_analysis_that_is_cut_short_after_a_complete_search_withholds_the_pas
 
     monkeypatch.setattr(more_copies, "decide", without_time_for_verdicts)
     [verdict] = check(Burst(4), partitions=1, losses=0, timing=lasting("9s")).verdicts
-    assert (verdict.outcome, verdict.why) == (Outcome.UNKNOWN, more_copies.TWO_COPIES_UNFINISHED)
+    assert (verdict.outcome, verdict.why) == (Outcome.UNKNOWN, Obligation.TWO_COPIES.reason())
 
 
 def test_the_search_with_two_copies_gets_more_work_after_a_larger_search(monkeypatch):
@@ -85,4 +86,4 @@ def test_the_automatic_search_passes_only_after_a_search_with_two_copies(monkeyp
         "everyway.explorer.automatic.frontier.planning.stages.samples.may_withhold", lambda *_: False
     )
     found = searched(Burst(4), "9s")
-    assert (found.outcome, found["overflows"].why) == (Outcome.UNKNOWN, more_copies.TWO_COPIES_UNFINISHED)
+    assert (found.outcome, found["overflows"].why) == (Outcome.UNKNOWN, Obligation.TWO_COPIES.reason())

@@ -50,8 +50,6 @@ class Stage(NamedTuple):
     """The searches in which it runs."""
     raises_budgets: bool = False
     """Whether it waits for the cells that a pass needs. A quick search then leaves it out."""
-    decides_cells: bool = True
-    """Whether it runs in a search of ``only_cells``, unless it raises budgets or looks for further bugs."""
 
 
 def _has_bound(state: PlanState) -> bool:
@@ -88,13 +86,13 @@ UNTIMED, WITH_DURATIONS = {TimeMode.NONE}, {TimeMode.DURATIONS}
 STAGES: Sequence[Stage] = (
     Stage("single faults", samples.sample_single_faults),
     Stage("cells with durations", durations.decide_table, time_modes=WITH_DURATIONS),
-    Stage("no narrowing", sizes.sample_lifted, decides_cells=False),
+    Stage("no narrowing", sizes.sample_lifted),
     Stage("safety", safety.decide_within_bound),
     Stage("cheap cells", table.try_cells),
     Stage("a larger bound", bounds.raise_early),
-    Stage("probes", deep_bugs.probe, time_modes=UNTIMED, decides_cells=False),
+    Stage("probes", deep_bugs.probe, time_modes=UNTIMED),
     Stage("all faults at once", safety.reduce_all_faults),
-    Stage("pairs of faults", samples.sample_pairs, slices=3, decides_cells=False),
+    Stage("pairs of faults", samples.sample_pairs, slices=3),
     Stage("two copies", samples.sample_two_copies, is_last_if=_has_only_stalls),
     Stage("the table", table.fill),
     Stage("undecided cells", table.retry_early),
@@ -123,6 +121,19 @@ STAGES_FOR_GOALS = (
     Stage("two copies", samples.sample_two_copies),
     Stage("cells with two copies", safety.decide_with_two_copies, time_modes=UNTIMED),
     Stage("combinations", samples.sample_combinations, slices=2),
+)
+STAGES_FOR_SAFETY = (
+    Stage("single faults", samples.sample_single_faults),
+    Stage("cells with durations", durations.decide_cells, time_modes=WITH_DURATIONS),
+    Stage("safety", safety.decide_within_bound),
+    Stage("cheap cells", table.try_cells),
+    Stage("a larger bound", bounds.raise_early),
+    Stage("all faults at once", safety.reduce_all_faults),
+    Stage("two copies", samples.sample_two_copies),
+    Stage("the table", table.fill),
+    Stage("undecided cells", table.retry_early),
+    Stage("smaller bounds", table.complete),
+    Stage("remaining cells", table.finish),
 )
 STAGES_BESIDE_A_CHECK = (
     Stage("single faults", samples.sample_single_faults),
@@ -159,7 +170,7 @@ class Plan:
                     state.has_taken_long and not _may_withdraw(state)
                 ):
                     return
-            if state.only_cells or (state.is_quick and not state.has_open_cells):
+            if self.stages is STAGES_FOR_SAFETY or (state.is_quick and not state.has_open_cells):
                 return
             is_asked_for_more = scale < budget_scale < math.inf
             if budget_scale <= 1 or not (is_asked_for_more or samples.has_open_combinations(state)):
@@ -183,6 +194,4 @@ class Plan:
     def _is_wanted(self, stage: Stage) -> bool:
         if self.state.evidence.time_mode not in stage.time_modes:
             return False
-        if self.state.only_cells:
-            return stage.decides_cells and not (stage.raises_budgets or stage.looks_for)
         return not (self.state.is_quick and stage.looks_for) or stage.is_quick_if(self.state)

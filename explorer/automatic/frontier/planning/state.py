@@ -55,7 +55,6 @@ class PlanState:
         goals: the configurations to decide; None for the usual plan.
         seed: the seed of the novelty search.
         is_quick: whether to leave out the stages that are not about the table.
-        only_cells: whether to decide only the cells that a pass needs.
     """
 
     def __init__(
@@ -67,7 +66,6 @@ class PlanState:
         seed: int,
         *,
         is_quick: bool = False,
-        only_cells: bool = False,
     ) -> None:
         self.evidence, self.history, self.budget, self.seed = evidence, history, budget, seed
         self.space = space = evidence.space
@@ -78,9 +76,7 @@ class PlanState:
         """The faults that the verdict is about."""
         self.table = [space.default, *self.cells]
         self.sample_limits = SampleLimits(evidence, history, budget)
-        self.is_quick, self.only_cells = is_quick, only_cells
-        if only_cells:
-            self.keep_cells(filter(self._is_assumed_possible, self.cells))
+        self.is_quick = is_quick
         self.scale = 1
         """The factor on all limits and beam widths in this pass."""
         self.slice = MIN_SLICE_WORK
@@ -213,15 +209,6 @@ class PlanState:
         """Replace the cells of the table."""
         self.cells = [cell for cell in cells if cell != self.space.default]
         self.table = [self.space.default, *self.cells]
-
-    def _is_assumed_possible(self, cell: Configuration) -> bool:
-        """Return whether some promise must survive the faults of a cell, or relies on its restarts."""
-        evidence = self.evidence
-        return any(
-            self.space.is_within_assumptions(name, cell)
-            or (evidence.relies_on_restarts(name) and self.space.level("restarts", cell))
-            for name in evidence.properties
-        )
 
     @property
     def asked(self) -> list[Configuration]:

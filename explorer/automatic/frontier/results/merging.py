@@ -30,6 +30,7 @@ from everyway.explorer.automatic.frontier.knowledge.implications import (
 )
 from everyway.explorer.automatic.frontier.space.axes import is_single
 from everyway.explorer.check import Check
+from everyway.explorer.conclusion.obligations import Obligation
 from everyway.explorer.conclusion.rules import GOAL_NEEDS_DUPLICATE
 from everyway.explorer.conclusion.saw_nothing import MAX_PROBE_STATES
 from everyway.explorer.conclusion.timed_rules import timed_rules
@@ -65,7 +66,7 @@ from everyway.language.semantics.lasting_faults import describe_restarts
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated
 
-from .further_results import further_bounds, further_breaks, unfinished_further
+from .further_results import further_bounds, further_breaks, withheld_passes
 from .given_faults import judge_given_faults
 from .standings import (
     breaks_of,
@@ -79,7 +80,6 @@ from .standings import (
     within_assumptions,
 )
 from .undecided import find_growth, skipped_faults, why_undecided
-from .withheld_passes import withheld_passes
 
 VACUITY_SAMPLE_WORK = 3_000
 """The size of each sample that looks for promises which a fault satisfies, in steps of the reference semantics."""
@@ -147,7 +147,7 @@ def _merged(climb: Climb, max_faults: Faults | None) -> Frontier:
     deadline = time.monotonic() + climb.limits.seconds_to_conclude
     with CheckLimits(deadline=deadline).applied(), limiting_cpu(climb.limits.safety.cpu_seconds):
         if not has_bug:
-            withheld = [*unfinished_further(climb), *withheld_passes(climb, may_search=probe is not None)]
+            withheld = list(withheld_passes(climb, may_search=probe is not None))
         standings, findings = conclude_standings(evidence, standings, findings, probe, withheld)
     standings = tuple(with_repairs(climb, within_assumptions(climb, standing)) for standing in standings)
     holding = [standing.property for standing in standings if standing.outcome is Outcome.HOLDS]
@@ -186,9 +186,11 @@ def _merged(climb: Climb, max_faults: Faults | None) -> Frontier:
         too_wide_bound=climb.history.unfinished_bounds.get(evidence.space.default, NO_BOUND),
         smallest_bound=evidence.bounding.bound(FIRST_RISES),
         skipped_faults=skipped_faults(evidence),
-        has_tried_cut=any("cuts" in one.climb.evidence.coverage.struck for one in climb.further or ()),
+        has_tried_cut=any("cuts" in one.climb.evidence.coverage.struck for one in climb.further if one.cells),
         is_quick=climb.plan.state.is_quick,
-        repair_work=sum(second.budget.spent for second in set(climb.with_repairs.values())),
+        repair_work=sum(
+            one.climb.budget.spent for one in climb.further if one.obligation is Obligation.FAIR_REPAIRS
+        ),
         has_mixed_faults=any(
             not is_single(combination(evidence, config).faults.keys() - impossible.keys())
             for config in (*evidence.sizes, *evidence.reduced)
@@ -197,7 +199,8 @@ def _merged(climb: Climb, max_faults: Faults | None) -> Frontier:
 
 
 def _searches_of(climb: Climb) -> tuple[Climb, ...]:
-    return climb, *climb.with_repairs.values(), *climb.within_assumptions.values()
+    """Return the searches whose bounds the report states as one. See ``further_bounds`` for the others."""
+    return climb, *(one.climb for one in climb.further if not one.cells)
 
 
 def _stated_bound(climb: Climb) -> Bound:
@@ -293,12 +296,15 @@ def _undecided_reasons(
         if not axis.is_fault or axis.name in impossible:
             continue
         searches = [
-            climb if row.deciding(axis.name) is row else climb.with_repairs[row.property.name]
+            climb
+            if row.deciding(axis.name) is row
+            else climb.search_for(Obligation.FAIR_REPAIRS, row.property.name)
             for row in rows
             if _has_open_cell(row.deciding(axis.name), axis.name)
         ]
         if searches:
             search = climb if climb in searches else searches[0]
+            assert search is not None
             reasons[axis.name] = why_undecided(search, search.evidence.space.alone(axis, 1))
     return reasons
 

@@ -37,6 +37,7 @@ from everyway.explorer.automatic.frontier.space.budgets import Counts, only
 from everyway.explorer.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.automatic.frontier.space.inference import REPAIRABLE, REPAIRED_FAULTS
 from everyway.explorer.check import Check
+from everyway.explorer.conclusion.obligations import Obligation
 from everyway.explorer.conclusion.rules import conclude
 from everyway.explorer.mistakes.timer_order import order_in_run
 from everyway.explorer.safeguards.copies import needs_copies
@@ -49,7 +50,6 @@ from everyway.language.finding import Finding, reason_for_missing_runs
 from everyway.language.semantics.lasting_faults import LastingFaults, staying_down
 from everyway.language.semantics.runs import follow, system_for_run
 from everyway.language.transition_system import fault_assumptions
-from everyway.support.naming import enumerated
 
 from .undecided import weakest_at_boundary
 
@@ -305,7 +305,7 @@ def within_assumptions(climb: Climb, standing: Standing) -> Standing:
     kinds = excused_outages(climb.evidence, prop.name)
     if standing.outcome is Outcome.UNKNOWN or not kinds:
         return standing
-    if (second := climb.within_assumptions.get(prop.name)) is not None:
+    if (second := climb.search_for(Obligation.ASSUMED_OUTAGES, prop.name)) is not None:
         impossible = second.evidence.coverage.impossible(second.evidence.check)
         other = _standing_in(second, prop, impossible)
         if bugs := [found for found in other.breaks if found.is_mistake]:
@@ -317,14 +317,13 @@ def within_assumptions(climb: Climb, standing: Standing) -> Standing:
             return standing
     if standing.outcome is Outcome.VIOLATED:
         return standing
-    why = f"it is not decided under {enumerated(sorted(kinds))} that cause only the faults that it assumes"
-    return evolve(standing, outcome=Outcome.UNKNOWN, why=why)
+    return evolve(standing, outcome=Outcome.UNKNOWN, why=Obligation.ASSUMED_OUTAGES.reason(kinds))
 
 
 def with_repairs(climb: Climb, standing: Standing) -> Standing:
     """Add what happens if the nodes restart and the partitions heal that last in the promise's counterexamples."""
     prop, evidence = standing.property, climb.evidence
-    if (second := climb.with_repairs.get(prop.name)) is not None:
+    if (second := climb.search_for(Obligation.FAIR_REPAIRS, prop.name)) is not None:
         repaired = _standing_in(second, prop, evidence.coverage.impossible(evidence.check))
         needing_repairs = (
             one

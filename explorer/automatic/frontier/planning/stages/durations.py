@@ -32,7 +32,13 @@ LONG_TIMER_ROUNDS = 20
 
 
 def decide_table(state: PlanState) -> Batches:
-    """Decide one fault of each kind, safety first, and then how many losses each promise survives."""
+    """Decide one fault of each kind, and then how many losses each promise survives."""
+    yield from decide_cells(state)
+    yield from takewhile(lambda _: not state.has_taken_long, find_border_of_losses(state))
+
+
+def decide_cells(state: PlanState) -> Batches:
+    """Decide one fault of each kind, safety first."""
     cells = sorted(state.table, key=lambda cell: cell[::-1])  # partitions come last, and are the largest
     yield from _look_for_counter(state)
     yield from _walk(state, cells)
@@ -46,8 +52,6 @@ def decide_table(state: PlanState) -> Batches:
             yield [Request(cell, _long_work(state), rises=level_of_safety(state.evidence, cell))]
         yield from _decide_safety(state, cell)
     yield from try_bursts(state)
-    if not state.only_cells:
-        yield from takewhile(lambda _: not state.has_taken_long, find_border_of_losses(state))
 
 
 def _look_for_counter(state: PlanState) -> Batches:
