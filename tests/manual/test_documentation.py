@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 from attrs import evolve
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Faults, Outcome, at_most, check
 from everyway.cli import manual
@@ -63,7 +64,8 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
         ("docs/reference/library.md", 0),
         ("docs/applications/consistency.md", 0),
         ("docs/how-to/liveness.md", 0),
-        pytest.param("docs/applications/check-your-code.md", 2, marks=pytest.mark.slow),
+        ("docs/applications/check-your-code.md", 0),
+        pytest.param("docs/learn/functions.md", 2, marks=CAMPAIGN),
     ],
 )
 def test_the_examples_of_a_page_run_and_their_tests_pass(page: str, tests: int) -> None:
@@ -201,6 +203,12 @@ def test_the_test_of_the_tutorial_catches_the_forgotten_timer():
         module.test_the_seat_is_sold_once_and_every_payment_is_answered()
 
 
+@pytest.mark.slow
+def test_the_last_design_of_the_tutorial_on_functions_survives_the_faults_that_break_its_drafts():
+    with saved_as_module(read_page("learn/functions.md")) as module:
+        assert_holds(module.Final(), crashes=1, restarts=1)
+
+
 def test_a_diff_must_match_one_place():
     assert apply_listing("a\nb\n", "diff", " a\n-b\n+c\n") == "a\nc\n"
     with pytest.raises(ValueError, match="matches 2 places"):
@@ -218,16 +226,33 @@ def test_the_translated_lessons_have_the_same_statements_commands_and_pictures(p
 
 def test_each_graph_of_the_readme_has_the_command_of_its_picture():
     shown = re.findall(
-        r"everyway (.*) --graph .*\n```\s+<img src=.docs/pictures/([\w-]+)\.svg", read_page("../README.md")
+        r"everyway (.*) --graph .*\s+<img src=.docs/pictures/([\w-]+)\.svg", read_page("../README.md")
     )
     assert shown == [(generator().GRAPHS["2pc-states"], "2pc-states")]
 
 
-def test_the_assertions_of_the_readme_on_the_classics_pass():
+def functions_of_the_readme():
     # The language "py" keeps this block out of the file that the reader saves, whose lines the pictures cite.
     [code] = re.findall(r"(?ms)^```py\n(.*?)^```", read_page("../README.md"))
-    exec(code, names := {})
-    names["test_3pc_trades_blocking_for_disagreement"]()
+    return code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "faults", [{"partitions": 1}, pytest.param({}, marks=CAMPAIGN)], ids=["partition", "quick"]
+)
+def test_the_functions_of_the_readme_pass(tmp_path, faults):
+    file = tmp_path / "payments.py"
+    file.write_text(functions_of_the_readme(), encoding="utf-8")
+    assert_holds(load_module(file).Payments(), **faults)
+
+
+def test_the_functions_of_the_readme_pay_twice_without_their_condition(tmp_path):
+    file = tmp_path / "paying_twice.py"
+    code = functions_of_the_readme().replace("if payment not in self.credits:\n            ", "")
+    file.write_text(code, encoding="utf-8")
+    with pytest.raises(CounterexampleFound, match="credited once violated"):
+        assert_holds(load_module(file).Payments(), crashes=0)
 
 
 def test_each_classic_of_the_readme_has_the_command_of_its_picture():

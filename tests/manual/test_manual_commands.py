@@ -36,7 +36,11 @@ PAGES = [
     README,
     *sorted(page for page in ROOT.glob("docs/**/*.md") if page.name not in GENERATED | TRANSLATED),
 ]
-WITHOUT_NOTICES = {README, LESSONS, ROOT / "docs/learn/tutorial.md", ROOT / "docs/learn/results.md"}
+WITHOUT_NOTICES = {
+    README,
+    LESSONS,
+    *(ROOT / f"docs/learn/{name}.md" for name in ("tutorial", "functions", "results")),
+}
 PAGES_WITH_LONG_SEARCHES = {"classics.md", "proofs.md", "theories.md", "time.md"}
 COPIED_FILES = {"change-a-rule.md": ROOT / "models/two_phase_commit.py"}
 """The file that a page tells its reader to copy, and then edits."""

@@ -15,6 +15,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGES = [
     "README.md",
     "docs/learn/tutorial.md",
+    "docs/learn/functions.md",
     *(f"docs/how-to/{name}.md" for name in ("backend", "calls", "models", "shared-variables")),
     "docs/applications/check-your-code.md",
 ]
