@@ -27,7 +27,6 @@ pytestmark = [
 RULES = Path(axe.__file__).with_name("axe.min.js").read_text(encoding="utf-8")
 FOUND = """axe.run({resultTypes: ['violations'], iframes: false}).then(({violations}) =>
   violations.flatMap(({id, nodes}) => nodes.map(({html}) => `${id}: ${html.slice(0, 200)}`)))"""
-"""A script cannot enter the sandboxed frame of the frontier page. It holds a run page, which is tested on its own."""
 
 
 @pytest.fixture(scope="module")

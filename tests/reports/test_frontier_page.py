@@ -1,6 +1,7 @@
 """In a browser, each failing cell of the table of faults opens a run to step through and export."""
 
 import shlex
+from pathlib import Path
 
 import pytest
 from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
@@ -17,6 +18,7 @@ pytestmark = [
     pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)"),
 ]
 
+DISPATCH = Path(__file__).parents[1] / "testkit" / "dispatch.py"
 FAILING_CELLS = """[...document.querySelectorAll('.table td:is(.bad, .limit):not([colspan])')].map((cell, at) => {
   cell.id = `cell-${at}`
   const heading = cell.closest('table').rows[0].cells[cell.cellIndex]
@@ -106,6 +108,17 @@ def test_a_run_without_alternative_steps_gives_the_command_that_has_them(page, t
         browser.press("Home", "ArrowRight")
         assert browser.text("#head h1") == headline
         assert browser("document.querySelectorAll('.next').length") > 1
+
+
+def test_a_stall_is_exported_as_a_check_of_all_runs(tmp_path):
+    path = tmp_path / "table.html"
+    path.write_text(frontier_page(climb(str(DISPATCH), losses=1, max_work=1, workers=1)), encoding="utf-8")
+    with Browser(1280, 800) as browser:
+        browser.open(path)
+        assert browser.text(".caption").startswith("Undecided, with 1 loss")
+        browser.click("#export")
+        assert "so this test checks all runs" in browser.text("#test-note")
+        assert "assert_holds(" in browser.text("#test")
 
 
 def test_the_readers_run_is_kept_when_a_cell_opens_another_and_after_a_reload(page):
