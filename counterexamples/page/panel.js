@@ -148,10 +148,12 @@ function optionsIn(here) {
 
 /** Return where to find what an abridged run lacks. */
 function referralToCommand() {
-  const lack = 'To keep this file small, it has no alternative steps for this run.'
+  const [lack, offer] = data.isTimed
+    ? ['With time bounds, you cannot choose other steps.', 'This check looks for steps that would avoid the violation:']
+    : ['To keep this file small, it has no alternative steps for this run.', 'This check has them:']
   if (!data.command) return [el('p', { class: 'small' }, lack)]
   const words = data.command.split(' ').map((word, at) => [at > 0 && ' ', el('span', {}, word)])  // no line ends inside an option
-  return [el('p', { class: 'small' }, `${lack} This check has them:`), el('code', { class: 'command' }, words)]
+  return [el('p', { class: 'small' }, `${lack} ${offer}`), el('code', { class: 'command' }, words)]
 }
 
 function drawOptions(here) {
