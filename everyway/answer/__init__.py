@@ -8,6 +8,7 @@
 | ``shown_breaks.py``, ``drawn_runs.py`` | the order of the runs of an automatic search, and which are drawn |
 | ``caveats.py``, ``notices.py`` | the assumptions and notices, and which of them could change the verdict |
 | ``advice.py``, ``repair_advice.py``, ``dead_nodes.py``, ``frontier_commands.py`` | what to try next |
+| ``size_advice.py`` | which change shrinks an undecided design most |
 | ``arguments.py`` | a check as a command |
 | ``role_states.py``, ``state_space.py``, ``run_bound.py`` | the searches behind pictures and written tests |
 | ``follow_up.py`` | runs the checks that follow a verdict, for the remaining modules |

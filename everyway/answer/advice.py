@@ -26,6 +26,7 @@ from everyway.support.naming import enumerated
 from .dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 from .record import CheckRecord
 from .repair_advice import advise_on_failure, describe_recovery
+lazy from .size_advice import advise_on_size
 
 if TYPE_CHECKING:
     from everyway.explorer.automatic.frontier.frontier import Break, Frontier
@@ -88,6 +89,7 @@ def advise_on_frontier(frontier: Frontier, leading: Break | None) -> list[str]:
         lines += _advise_on_pauses(leading.check, [leading.verdict])
     if leading is not None and _assumes_endless_counter(leading):
         lines.append("if the counter has an end, check with only --max-states 100M")
+    lines += advise_on_size(frontier)
     if frontier.open_cells and not frontier.mistakes:
         lines.append(f"--within 10m, or one check for each open cell: {_describe_open_cells(frontier)}")
     if frontier.outcome is Outcome.HOLDS:

@@ -46,8 +46,7 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
     if may_be_endless or frontier.unconfirmed or (frontier.mistakes and not exceeded):
         return
     if not (exceeded or undecided):
-        limits = sorted((*frontier.smallest_bound.limits, *check.bound.limits), key=lambda one: -one[1])
-        bounded = check.with_added_bound(Bound(tuple(dict(limits).items())))  # the lower limit of each part
+        bounded = _within_smallest_bound(frontier)
         for kind, promises in list(frontier.open_cells.items())[:1]:
             with suppress(UsageError):  # such as too many nodes for a partition, which the report states
                 yield _open_cell_command(_with_one_more_kind(bounded, kind), model, promises)
@@ -76,6 +75,22 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
         usual = with_faults(check, evolve(fault_budgets(check.system), **on_request))
         options = ["--engine", "reference"] if frontier.ended_by is Ending.AUDIT else []
         yield command_of(usual, model, names, options=options or ["--reduce"] * frontier.is_reducible)
+
+
+def first_open_check(frontier: Frontier) -> Check | None:
+    """Return the first check that a search without any violating run has left undecided; None if there is none."""
+    if frontier.mistakes or frontier.unconfirmed or frontier.stuck_call or frontier.growth:
+        return None
+    bounded = _within_smallest_bound(frontier)
+    if _undecided_without_faults(frontier):
+        return bounded
+    return next((_with_one_more_kind(bounded, kind) for kind in frontier.open_cells), None)
+
+
+def _within_smallest_bound(frontier: Frontier) -> Check:
+    """Return the check of a search with the lower of the known limits on each part."""
+    limits = sorted((*frontier.smallest_bound.limits, *frontier.check.bound.limits), key=lambda one: -one[1])
+    return frontier.check.with_added_bound(Bound(tuple(dict(limits).items())))
 
 
 def gating_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]:

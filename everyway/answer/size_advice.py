@@ -1,0 +1,162 @@
+"""Finds the change that shrinks an undecided design of functions most, by counting the states of smaller designs.
+
+The sizes of such a design are in its code, where the automatic search cannot lower them.
+"""
+
+from __future__ import annotations
+
+import copy
+import time
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from attrs import evolve, frozen
+
+from everyway.explorer import Check, Limits
+from everyway.explorer.automatic.frontier.frontier import Ending
+from everyway.explorer.control.bottleneck import RESTRICT_PARTITIONS
+from everyway.explorer.control.check_limits import limiting_cpu
+from everyway.explorer.engine import Allowance, stopping_at_work
+from everyway.language import Faults, Node, NodeId, Protocol, System, at_most
+from everyway.language.action import Kind
+from everyway.language.faults import FAULTS
+from everyway.language.transition_system import runs_code
+from everyway.support.naming import enumerated
+
+from .follow_up import MAX_STAGE_CPU_SECONDS, decide_unaudited, skipping_unfit_checks
+from .frontier_commands import first_open_check
+
+if TYPE_CHECKING:
+    from everyway.explorer.automatic.frontier.frontier import Frontier
+
+MIN_STATES, MAX_STATES = 2_000, 100_000
+"""Each search may visit as many states as the automatic search has, within this range."""
+MAX_WORK = 6.0
+"""The limit of each search. None starts once all together have done ``MAX_TOTAL_WORK``."""
+MAX_TOTAL_WORK = 12.0
+MIN_GAIN = 2
+"""A node is worth leaving out only if that divides the states by at least this."""
+
+
+@frozen
+class _Size:
+    """What one search has measured."""
+
+    states: int
+    is_complete: bool
+    receivers: frozenset[NodeId | None]
+    """The nodes that have received a message."""
+
+
+def advise_on_size(frontier: Frontier) -> list[str]:
+    """Return what makes the first open cell smaller, if it is large. This runs several short searches."""
+    is_hurried = frontier.ended_by not in (Ending.DONE, Ending.MAX_WORK)
+    if is_hurried or frontier.states < MIN_STATES or not runs_code(frontier.check.system):
+        return []
+    with skipping_unfit_checks(), limiting_cpu(MAX_STAGE_CPU_SECONDS):
+        if (check := first_open_check(frontier)) is not None:
+            return describe_smaller_designs(check, min(frontier.states, MAX_STATES), frontier.deadline)
+    return []
+
+
+def describe_smaller_designs(check: Check, max_states: int, deadline: float) -> list[str]:
+    """Return the best change that brings a check below ``max_states``; nothing if it is below that already."""
+    nodes = check.system.protocol.nodes()
+    if not isinstance(nodes, Mapping):  # it has several initial states
+        return []
+    counter = _StateCounter(check, nodes, deadline)
+    whole = counter.measure(max_states)
+    if whole is None or whole.is_complete:
+        return []
+    faults = [FAULTS[kind].plural for kind, budget in check.system.faults if budget and kind != "heals"]
+    scope = f"under {enumerated(faults)}" if faults else "without faults"
+    remedy = (
+        _advise_on_omission(counter, whole, max_states)
+        or _advise_on_partitions(counter, whole)
+        or ". Use fewer requests, keys or values; a bug that needs more is then missed"
+    )
+    return [f"{scope} there are more than {whole.states:,} states{remedy}"]
+
+
+def _advise_on_omission(counter: _StateCounter, whole: _Size, max_states: int) -> str:
+    """Return a clause on the node to leave out. Nodes are compared without faults, where more searches finish."""
+    plain = counter.measure(max_states, faults=Faults()) if counter.has_faults else whole
+    if plain is None:
+        return ""
+    sizes = dict(counter.without_each_node(plain))
+    if not sizes:
+        return ""
+    name = min(sizes, key=sizes.__getitem__)
+    tested = counter.measure(whole.states, omitted=name)
+    warning = "a bug that needs it is then missed"
+    if tested is not None and tested.is_complete:
+        return f", but {tested.states:,} without {name}. Leave it out; {warning}"
+    before = f"{plain.states:,}" if plain.is_complete else f"more than {plain.states:,}"
+    return f". Leave out {name} first: without faults, {sizes[name]:,} states of {before} remain; {warning}"
+
+
+def _advise_on_partitions(counter: _StateCounter, whole: _Size) -> str:
+    """Return a clause on the nodes that a partition can cut off within the limit."""
+    sizes = dict(counter.isolating_each_node(whole))
+    small = {name: size.states for name, size in sizes.items() if size is not None and size.is_complete}
+    if not small:
+        return ""
+    large = [name for name in sizes if name not in small]
+    others = f" other than {enumerated(large, 'or')}" if large else ""
+    return f", but at most {max(small.values()):,} if one node{others} is cut off: {RESTRICT_PARTITIONS}"
+
+
+class _StateCounter:
+    """Searches variants of a check without its promises. They share their nodes, and so the results of their code."""
+
+    def __init__(self, check: Check, nodes: Mapping[NodeId, Node], deadline: float) -> None:
+        self._check, self._nodes, self._deadline = check, nodes, deadline
+        self._system: System = check.system
+        self.has_faults = any(budget for _, budget in self._system.faults)
+        self._work = 0.0
+
+    def without_each_node(self, plain: _Size) -> Iterator[tuple[NodeId, int]]:
+        """Yield each node that the design can do without, and its states without that node and without faults.
+
+        No other node may refer to it, and all others must still receive messages. So the only client is never left out.
+        """
+        max_states = plain.states // MIN_GAIN if plain.is_complete else plain.states
+        for name in self._nodes:
+            size = self.measure(max(1, max_states), omitted=name, faults=Faults())
+            if size is not None and size.is_complete and plain.receivers - {name} <= size.receivers:
+                yield name, size.states
+
+    def isolating_each_node(self, whole: _Size) -> Iterator[tuple[NodeId, _Size | None]]:
+        """Yield the size if a partition may cut off only one node, for each node that it may strike."""
+        faults = self._system.faults
+        for name in self._nodes:
+            if faults.partitions and self._system.may_strike("partitions", name):
+                restricted = evolve(faults, partitions=at_most(faults.partitions.count, name))
+                yield name, self.measure(whole.states, faults=restricted)
+
+    def measure(self, max_states: int, omitted: NodeId = "", faults: Faults | None = None) -> _Size | None:
+        """Return the size of a variant; None if it is no valid model, or if no work or time is left."""
+        seconds = self._deadline - time.monotonic()
+        if self._work >= MAX_TOTAL_WORK or seconds <= 0:
+            return None
+        nodes = {name: node for name, node in self._nodes.items() if name != omitted}
+        budgets = self._system.faults if faults is None else faults
+        limits = Limits(max_states=max_states, max_seconds=seconds, max_memory=self._check.limits.max_memory)
+        allowance = Allowance(MAX_WORK, reason_to_stop=stopping_at_work(MAX_WORK), is_one_of_many=True)
+        with skipping_unfit_checks():
+            protocol = _with_nodes(self._system.protocol, nodes)
+            system = self._system.replace(protocol=protocol, faults=budgets)
+            search = decide_unaudited(Check(system, limits=limits, symmetry=False), allowance).search
+            statistics = search.statistics
+            self._work += statistics.work
+            receivers = frozenset(one.node for one in statistics.action_counts if one.kind is Kind.DELIVERY)
+            return _Size(statistics.states, search.is_complete, receivers)
+        return None
+
+
+def _with_nodes(protocol: Protocol, nodes: Mapping[NodeId, Node]) -> Protocol:
+    """Return a copy of a protocol with other nodes, none of which are interchangeable."""
+    members = {"__slots__": (), "nodes": lambda _: nodes, "interchangeable": lambda _: []}
+    variant = copy.copy(protocol)
+    object.__setattr__(variant, "__class__", type(type(protocol).__name__, (type(protocol),), members))
+    return variant

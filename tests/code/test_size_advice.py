@@ -1,0 +1,87 @@
+"""An undecided design of functions is told which change shrinks it most, with the states that were counted."""
+
+import math
+
+import pytest
+from shop import Nodes
+
+from everyway import Faults, Outcome, System, always, at_most, climb
+from everyway.answer import size_advice
+from everyway.answer.answer import answer_of
+from everyway.answer.size_advice import describe_smaller_designs
+from everyway.code import client, retry, service
+from everyway.explorer import Check, Exploration
+
+pytestmark = pytest.mark.slow
+
+
+class Store:
+    def put(self, key): ...
+
+
+async def write(keys, stores, db, log):
+    for key in range(keys):
+        for store in (db, log)[:stores]:
+            await retry(store.put, key)
+
+
+def design(stores=1, **keys):
+    writers = {
+        name: client(write, keys=count, stores=stores, db="db", log="log") for name, count in keys.items()
+    }
+    return Nodes(lambda: writers | {"db": service(Store), "log": service(Store)})
+
+
+def advice(model, max_states, **faults):
+    return describe_smaller_designs(Check.of(model, [], **faults), max_states, math.inf)
+
+
+def states(model, **faults):
+    return len(Exploration(System(model, Faults(**faults))).run().states)
+
+
+def test_the_client_that_multiplies_the_states_most_is_named():
+    assert advice(design(a=1, b=3, c=1), 100, crashes=0) == [
+        f"without faults there are more than 100 states, but {states(design(a=1, c=1))} without b. "
+        "Leave it out; a bug that needs it is then missed"
+    ]
+
+
+def test_a_change_that_is_not_enough_is_measured_without_faults():
+    assert advice(design(a=1, b=2), 30, partitions=1) == [
+        "under partitions there are more than 30 states. Leave out b first: without faults, "
+        f"{states(design(a=1))} states of {states(design(a=1, b=2))} remain; a bug that needs it is then missed"
+    ]
+
+
+def test_the_only_client_stays_and_the_partition_is_restricted():
+    model = design(stores=2, a=1)
+    db, log, a = (states(model, partitions=at_most(1, name)) for name in ("db", "log", "a"))
+    assert advice(model, a - 1, partitions=1) == [
+        f"under partitions there are more than {a - 1} states, but at most {max(db, log)} if one node other than a "
+        "is cut off: name the nodes that may be cut off, as in --partitions 1:NAME. "
+        "Other partitions are then not checked"
+    ]
+
+
+def test_a_design_without_such_a_change_is_told_to_use_less_data():
+    assert advice(design(a=3), 5, crashes=0) == [
+        "without faults there are more than 5 states. "
+        "Use fewer requests, keys or values; a bug that needs more is then missed"
+    ]
+
+
+def test_a_small_check_gets_no_advice():
+    assert advice(design(a=1), 100, losses=1) == []
+
+
+def test_an_undecided_search_gives_the_advice(monkeypatch):
+    monkeypatch.setattr(size_advice, "MIN_STATES", 1)
+    monkeypatch.setattr(size_advice, "MAX_STATES", 100)
+    anything = always(lambda world: True, name="anything")
+    found = climb(design(a=1, b=3, c=1), anything, within=math.inf, max_work=0.01, workers=1)
+    assert found.outcome is Outcome.UNKNOWN
+    assert answer_of(found).advice()[0] == (
+        f"under losses there are more than 100 states, but {states(design(a=1, c=1), losses=1)} without b. "
+        "Leave it out; a bug that needs it is then missed"
+    )
