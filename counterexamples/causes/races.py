@@ -1,7 +1,7 @@
 """Races as causes: an order of two steps is named only if the violation disappears in the other order.
 
-Only lost updates and overtaken messages are tested. In a shortest run, swapping any other two steps
-often avoids the violation merely by derailing the run.
+Only lost updates, overtaken messages and stale writes of production code are tested. In a shortest run, swapping any
+other two steps often avoids the violation merely by derailing the run.
 """
 
 import itertools
@@ -11,24 +11,29 @@ from typing import Any
 from everyway.counterexamples.runs.folding import causal_past
 from everyway.counterexamples.trace import RootCause, TraceMessage, TraceStep
 from everyway.counterexamples.values.parts import Location
+from everyway.counterexamples.wording.call_texts import format_call
 from everyway.counterexamples.wording.labels import describe_change, describe_values
-from everyway.language.action import Kind
+from everyway.language.action import Kind, is_fault
 
+from .conflicting_writes import conflicting_writes
 from .experiments import Avoidance, delivery_of, is_handled
 from .run import Run, name_of
 
 MAX_WRITES = 4
 """The number of last writes of each value that are examined for a lost update."""
 MAX_CANDIDATES = 4
-"""The number of overtaken messages that are tested."""
+"""The number of overtaken messages that are tested, and that of stale writes."""
 
 
 def find_race(run: Run) -> RootCause | None:
-    """Return a lost update, or else an overtaken message, that a violation needs; None if there is none."""
+    """Return a lost update, an overtaken message or else a stale write that a violation needs, if any."""
     if lost_update := next(_lost_updates(run), None):
         return lost_update
-    pair = next(_overtakings(run), None) if run.experiments.needs_overlap else None
-    return None if pair is None else _describe_overtaking(run, *pair)
+    if not run.experiments.needs_overlap:
+        return None
+    if pair := next(_overtakings(run), None):
+        return _describe_overtaking(run, *pair)
+    return next(_stale_writes(run), None)
 
 
 def _swap(run: Run, first: int, second: int) -> Avoidance | None:
@@ -107,6 +112,26 @@ def _lost_update(run: Run, location: Location, lost: int, number: int) -> Iterat
     )
     rewrite = describe_change(name, new, new) if new == overwritten else ""
     yield RootCause(number, text, fields=(name,), rewrite=rewrite)
+
+
+# Stale writes at a service or a database.
+
+
+def _stale_writes(run: Run) -> Iterator[RootCause]:
+    """Yield the calls that are harmless before an earlier, conflicting call."""
+    for first, second, has_same_answers in itertools.islice(conflicting_writes(run), MAX_CANDIDATES):
+        found = _swap(run, first, second)
+        if found is None or not {*run.actions([first, second])}.isdisjoint((*found.missed, *found.altered)):
+            continue
+        # If the callers notice the order, they may merely change roles, so that the later steps no longer fit.
+        if any(map(is_fault, found.missed)) or (found.missed and not has_same_answers):
+            continue
+        earlier, later = (
+            f"{format_call(action.envelope, run.experiments.states[0])} from {action.envelope.sender}"
+            for action in run.actions([first, second])
+        )
+        text = f"{run.actor(second)} runs {later} after {earlier}; it would be harmless before step {first}"
+        yield RootCause(second, text, after=first)
 
 
 # Overtaken messages.

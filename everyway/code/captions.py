@@ -1,5 +1,6 @@
 """What a step of production code shows in diagrams: the task that ran and its line, or the data that changed."""
 
+import inspect
 import linecache
 import os
 from collections import Counter
@@ -11,6 +12,7 @@ from attrs import frozen
 
 from everyway.inspection.ownership import Owner, owner_of
 from everyway.inspection.references import names_in
+from everyway.inspection.type_hints import signature_of
 from everyway.language import NodeId
 from everyway.support.naming import shown
 
@@ -92,6 +94,21 @@ def format_citation(citation: Citation) -> str:
         f"{os.path.basename(file)}:{number} {linecache.getline(file, number).strip()}".strip()
         for file, number in citation
     )
+
+
+def positional_parameters(function: Any) -> list[str]:
+    """Return the names of the parameters that a function takes by position; none if it has no known signature."""
+    try:
+        parameters = signature_of(function).parameters.values()
+    except TypeError, ValueError:
+        return []
+    return [one.name for one in parameters if one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD)]
+
+
+def parameters_of_method(kind: Any, method: str) -> list[str]:
+    """Return the ``positional_parameters`` of a method of a class, without ``self``."""
+    names = positional_parameters(getattr(kind, method, None))
+    return names[1:] if inspect.isfunction(inspect.getattr_static(kind, method, None)) else names
 
 
 def moved_task(before: Sequence[Position], after: Sequence[Position]) -> tuple[Position, bool] | None:

@@ -140,6 +140,11 @@ class Request(_Exact):
             text for name, value in arguments for text in _leaves(name, value)
         ]
 
+    def _arguments(self, parameters: Iterable[str]) -> list[tuple[str, Any]]:
+        """Return each argument with its name, given the method's positional parameters. Further ones have no name."""
+        names = itertools.chain(parameters, itertools.repeat(""))
+        return [*zip(names, self.args, strict=False), *self.named]
+
     def on(self, function: Callable[..., Any], given: Mapping[str, Any]) -> Any:
         """Call a function with the request's arguments, plus the keyword arguments in ``given``."""
         named = {name: decode_value(value) for name, value in self.named}

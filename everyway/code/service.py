@@ -17,7 +17,7 @@ from everyway.language.finding import Finding, assumption
 from everyway.language.step import Step
 from everyway.support.naming import shown, spaced
 
-from .captions import changed_fields
+from .captions import changed_fields, parameters_of_method
 from .choices import Choices, each_execution, use_choices
 from .choices import pick as pick
 from .facade import Facade
@@ -233,6 +233,9 @@ class Service(Facade, ReportsErrors, Process):
 
     def _caption(self, before: Self, received: Any, sent: Sequence[Any]) -> tuple[str, str]:
         return _format_fields(changed_fields(before.state.fields, self.state.fields)), ""
+
+    def _parameter_names(self, method: str) -> Sequence[str]:
+        return parameters_of_method(self.state.kind, method)
 
     def _read(self, name: str) -> Any:
         if name == "__class__":

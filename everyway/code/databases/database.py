@@ -7,7 +7,7 @@ from typing import Any, NoReturn, Self
 
 from attrs import frozen
 
-from everyway.code.captions import describe_row_changes
+from everyway.code.captions import describe_row_changes, parameters_of_method
 from everyway.code.facade import Facade
 from everyway.code.messages import Request, at_node
 from everyway.code.service import Service
@@ -118,6 +118,9 @@ class Database(Facade, Process):
         if self.state == before.state:
             return "", ""
         return describe_row_changes(before.state.content.rows(), self.state.content.rows()), ""
+
+    def _parameter_names(self, method: str) -> Sequence[str]:
+        return parameters_of_method(self.engine.adapter, method)
 
     def _how_to_read(self) -> str:
         return f'A promise reads a database with SQL: world["{self.id}"].query("SELECT ... FROM ...")'
