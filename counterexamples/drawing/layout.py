@@ -17,6 +17,7 @@ from typing import Literal, NamedTuple
 
 from attrs import evolve, field, frozen
 
+from everyway.counterexamples.runs.call_rows import with_call_rows
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.runs.folding import folds
 from everyway.counterexamples.runs.stopped import Stopped, dangling_messages, describe_fate, stopped_messages
@@ -187,6 +188,7 @@ class Layout:
     @rows.default
     def _count_rows(self) -> tuple[int, ...]:
         folded = {number for fold in self.folds for number in fold[1:]}
+        folded |= _silent_steps(self.trace) - {fold[0] for fold in self.folds}
         numbers = range(1, len(self.trace.steps) + 2)
         return tuple(itertools.accumulate((number not in folded for number in numbers), initial=0))
 
@@ -235,13 +237,14 @@ class Layout:
         """Return the direction in which messages that never arrive leave their sender: -1 is left, 1 is right."""
         return 1 if self.columns[group.receivers[0]] >= self.columns[group.sender] else -1
 
-    def shown(self) -> Iterator[TraceStep | range]:
-        """Yield the content of each row: a step, or the range of a fold."""
+    def shown(self, *, with_silent: bool = False) -> Iterator[TraceStep | range]:
+        """Yield the content of each row: a step, or the range of a fold. ``with_silent`` adds those without a row."""
         first = {fold[0]: fold for fold in self.folds}
+        silent = _silent_steps(self.trace).difference(*self.folds) if with_silent else ()
         for step in self.trace.steps:
             if step.number in first:
                 yield first[step.number]
-            elif self.rows[step.number] > self.rows[step.number - 1]:
+            elif self.rows[step.number] > self.rows[step.number - 1] or step.number in silent:
                 yield step
 
     @property
@@ -302,6 +305,8 @@ def lay_out(trace: Trace, *, is_folded: bool = True, dangling: Sequence[Stopped]
     hidden = {number for fold in folded for number in fold}
     nodes = [lifeline.node for lifeline in trace.lifelines]
     found = tuple(route for route in routes(trace.messages, nodes, trace.steps) if route.end not in hidden)
+    if trace.call_rows is not None:
+        found = tuple(route for route in found if route.message.number not in trace.call_rows.silent_answers)
     marks = _marks(trace)
     columns, right = _columns(trace, nodes, marks, found, dangling)
     width = right + (0 if nodes else CHANGES_WIDTH) + (SPECIFICATION_WIDTH + PAD if trace.shadow else 0) + PAD
@@ -310,13 +315,14 @@ def lay_out(trace: Trace, *, is_folded: bool = True, dangling: Sequence[Stopped]
         for step in trace.steps
     )
     width = max(width + _writes_width(writes), MIN_WIDTH)
-    stopped = tuple(group for group in dangling or stopped_messages(trace) if group.step not in hidden)
+    rowless = hidden | _silent_steps(trace)
+    stopped = tuple(group for group in dangling or stopped_messages(trace) if group.step not in rowless)
     left = _undelivered(trace, {number for group in stopped for number in group.messages})
     return Layout(
         trace,
         width,
         columns,
-        tuple(mark for mark in marks if mark.row not in hidden),
+        tuple(mark for mark in marks if mark.row not in rowless),
         found,
         tuple(_segments(trace, marks)),
         tuple(_partition_sides(trace, nodes)),
@@ -334,11 +340,17 @@ def lay_out(trace: Trace, *, is_folded: bool = True, dangling: Sequence[Stopped]
     )
 
 
+def _silent_steps(trace: Trace) -> frozenset[int]:
+    return trace.call_rows.silent if trace.call_rows else frozenset()
+
+
 def lay_out_picture(trace: Trace) -> Layout:
     """Return the layout of a trace with all that a picture adds: its continuation, notes and dangling messages."""
     notes = step_notes(trace)
     whole = evolve(without_network_node(continued(trace)), marked=tuple(sorted(notes)))
-    layout = lay_out(whole, dangling=dangling_messages(whole))
+    dangling = dangling_messages(whole)
+    whole = with_call_rows(whole, length=len(trace.steps))
+    layout = lay_out(whole, dangling=dangling)
     note_width = STORY_WIDTH - 56 if trace.lifelines else STORY_WIDTH + CHANGES_WIDTH / 2
     unchanged = _unchanged_values(layout.trace)
     marks = (

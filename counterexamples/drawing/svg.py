@@ -159,7 +159,9 @@ class _Painter:
             )
             canvas.text(PAD + 12, y + 3.8, str(step.number), SMALL_SIZE, colour, bold=True)
             source = layout.sources[step.number - 1]
-            self._lines(PAD + 34, y - LINE_HEIGHT * len(source) / 2, lines, theme.ink, who=step.node or "")
+            who = step.description.split()[0].rstrip(":") if self.trace.call_rows else step.node or ""
+            who = who if who in layout.columns else ""
+            self._lines(PAD + 34, y - LINE_HEIGHT * len(source) / 2, lines, theme.ink, who=who)
             if is_ringed:
                 # Without nodes, a note is wide enough to pass below the step's changes.
                 top = (
@@ -356,7 +358,8 @@ class _Painter:
             path = f"M{origin + math.copysign(half_width, track - origin):.1f} {start:.1f}H{track:.1f}"
         else:
             below = CHIP_HEIGHT / 2 if half_width > 10 else DOT_RADIUS
-            start = layout.y(sent) + below if sent else layout.top
+            start = layout.y(sent) + below if layout.rows[sent] else layout.top
+            start = min(start, y)  # a silent step may receive it in the same row
             path = f"M{track:.1f} {start:.1f}"
         bend, turn = min(_BEND_RADIUS, max(y - start, 0)), 1 if stop > track else -1
         return f"{path}V{y - bend:.1f}q0 {bend:.1f} {turn * bend:.1f} {bend:.1f}H{stop - turn * 5:.1f}"

@@ -102,8 +102,18 @@ function go(to, isAsking = false, isQuiet = false) {
   updateAddress()
 }
 
-/** Move one step forward or back. */
-const move = (by) => go(position + by)
+/** Move one row forward or back. */
+function move(by) {
+  let to = position + by
+  while (to > 0 && to < route().length && to !== taken.length && isRowless(to)) to += by
+  go(to)
+}
+
+/** Switch between one row for each call and one for each step. */
+function toggleSteps() {
+  showsAllSteps = !showsAllSteps
+  show(true)
+}
 
 function showError(error) {
   $('error').textContent = error.message
@@ -216,6 +226,8 @@ function drawWalk() {
     parts = bar('You are choosing the steps.', found.taken.length ? `Show ${run}` : 'Back to the start', leaveOwnRun)
   } else if (shelved && !isOwn) {
     parts = bar(`Your run of ${counted(shelved.taken.length, 'step')} is kept.`, 'Return to it', returnToOwnRun)
+  } else if (promise().callRows) {
+    parts = showsAllSteps ? bar('Each step has a row.', 'Show one row per call', toggleSteps) : bar('Each call has one row.', 'Show all steps', toggleSteps)
   }
   $('walk').replaceChildren(...parts)
   // On phones the panel may cover the top of the run.

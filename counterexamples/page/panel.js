@@ -2,7 +2,7 @@
 
 /** Return a step as a sentence, the node's name in bold type. */
 function storyOf(step) {
-  const { node, story } = step
+  const { story } = step, node = step.cited === undefined ? step.node : names.find((name) => story.split(/[ :]/)[0] === name)
   return node && [' ', ':'].some((after) => story.startsWith(node + after)) ? [el('b', {}, node), story.slice(node.length)] : [story]
 }
 
@@ -51,6 +51,8 @@ function drawStory(visited, steps) {
   const roomBelow = (number) => BAR_LABEL_HEIGHT * barsFrom(number).length + STOPPED_HEIGHT * stopped.filter(([step]) => step === number).length
   $('story').style.paddingTop = `${roomBelow(0)}px`
   $('story').replaceChildren(...steps.map((step, at) => {
+    if (isRowless(step.number)) return rowlessItem(step.number)
+    const source = step.cited ?? step.source
     const ways = waysOut(visited, at).length, isNow = step.number === position
     const changes = names.length ? [] : changesOf(step).sort((a, b) => read.includes(b[1]) - read.includes(a[1]))
     // A write of the value that was there already is listed only where it is blamed.
@@ -59,12 +61,12 @@ function drawStory(visited, steps) {
     const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
     const isRepeated = !names.length && isFound && repeatsAfter() !== null && at >= repeatsAfter()
     const padding = `padding-block:${ruleHeight(step.number)}px ${roomBelow(step.number)}px`
-    const classes = ['row', isNow && 'now', step.number > position && 'later', step.source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
+    const classes = ['row', isNow && 'now', step.number > position && 'later', source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' '), style: padding },
       at > 0 && at === taken.length && el('p', { class: 'divider' }, data.continuationHeading),
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number)),
-        el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),
+        el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), source !== '' && el('code', { class: 'source' }, source)),
         writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (note ? 'blamed' : 'written') }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now)))),
         isRepeated && at === repeatsAfter() && el('span', { class: 'again' }, loop === null ? 'repeats' : 'repeats forever')),
@@ -77,6 +79,14 @@ function drawStory(visited, steps) {
   }))
   $('story').style.paddingBottom = `${ruleHeight(steps.length + 1)}px`
   $('end').replaceChildren(verdictOn(visited), ...(isFound ? conclusion() : []))
+}
+
+/** Return the item of a step without a row, which has no height unless it begins a fold. */
+function rowlessItem(number) {
+  const fold = foldAt(number), isFirstLater = number > 1 && number === taken.length + 1
+  return el('li', { class: 'rowless', style: 'padding-block:0px 0px', role: !fold && !isFirstLater && 'presentation' },
+    isFirstLater && el('p', { class: 'divider' }, data.continuationHeading),
+    fold && el('button', { class: 'pick fold', onclick: toggleSteps }, el('span', { class: 'text say' }, fold)))
 }
 
 /** Return the values that break the promise, and how the run goes on if it ends in a trap. */

@@ -94,6 +94,7 @@ function measureRows() {
   // On phones a source line stands below the mark.
   const middles = [0, ...items.map((item) => {
     const button = item.querySelector('.pick')
+    if (!button) return item.offsetTop + item.offsetHeight
     return item.offsetTop + button.offsetTop + (isNarrow() ? 33 : button.offsetHeight / 2)
   })]
   const paddings = [$('story').style.paddingTop, ...items.map((item) => item.style.paddingBlockEnd)].map(parseFloat)
@@ -245,7 +246,7 @@ function marksOf(steps, grid, reach) {
   const found = []
   for (const step of steps) {
     const node = place[step.node]
-    if (node === undefined) continue
+    if (node === undefined || isRowless(step.number)) continue
     const then = localOf(step.before, node), now = step.code ?? localOf(step.after, node)
     const y = grid.y(step.number), isRinged = isBlamed(step)
     if (!step.crashed && (step.code ? !now.word : (!now.word || now.word === then.word) && step.kind !== 'restart')) {
@@ -275,6 +276,8 @@ function marksOf(steps, grid, reach) {
 function messagesOf(steps, grid, reach) {
   const lines = [], labels = []
   for (const item of withTracks(messagesIn(steps)).filter((one) => one.end !== one.sent && one.fate !== 'merged')) {
+    if (item.end && isRowless(item.end) && !(item.number in callRows().arrows)) continue
+    item.shortLabel = callRows()?.arrows[item.number] ?? item.shortLabel
     const sender = place[item.from], receiver = place[item.to]
     if (!item.end) {
       // In a loop, a message still in flight is received in the next iteration.
@@ -317,7 +320,7 @@ const STOPPED_HEIGHT = 24
  * them, their ends and their text. In a reader's run, these are the messages that an outage has blocked.
  */
 function stoppedIn(steps) {
-  if (!isOffTrace()) return promise().stopped ?? []
+  if (!isOffTrace()) return (promise().stopped ?? []).filter(([number]) => !isRowless(number))
   const groups = new Map()
   for (const item of messagesIn(steps).filter((one) => !one.end)) {
     const since = steps.find((step) => step.number >= item.sent && isCutOff(item, step.after))?.number
@@ -373,6 +376,7 @@ function labelOf(whole, item, near, y, turn, grid) {
 function notesOf(steps, grid) {
   const found = []
   for (const step of steps) {
+    if (isRowless(step.number)) continue
     const isSplit = step.effects.changes_links && !step.link
     if (!isSplit && (!grid.narrow || place[step.node] === undefined || step.traffic.taken || !step.note)) continue
     if (isSplit && !grid.narrow) continue

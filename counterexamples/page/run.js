@@ -74,6 +74,24 @@ const continuation = () => (isOffTrace() ? [] : promise().continuation ?? [])
 /** Return the number of steps before the loop, or before the round of a stall; null if there is neither. */
 const repeatsAfter = () => promise().loop ?? promise().roundAfter ?? null
 
+/** Whether the reader has asked for all steps of a run that has one row for each call. */
+let showsAllSteps = false
+
+/** Return the rows of the run that was found, as `runs/call_rows.py` has chosen them; null if each step has its own. */
+const callRows = () => (showsAllSteps || isOffTrace() ? null : promise().callRows ?? null)
+
+/** Return whether a step is silent or folded. The selected step always has a row. */
+const isRowless = (number) => callRows() !== null && number !== position && !(number in callRows().steps)
+
+/** Return the text of the fold that begins with a step, if there is one. */
+const foldAt = (number) => isRowless(number) && callRows().folds[number]
+
+/** Return a step as its row tells it. `cited` replaces the source line there. */
+function asRow(step) {
+  const [story, word, cited] = callRows()?.steps[step.number] ?? []
+  return story ? { ...step, story, cited, code: { tone: 'near', ...step.code, word } } : step
+}
+
 /** Return the states that the reader's run visits, and its steps, followed by those of its continuation. */
 function currentRun() {
   let here = stateOf(start)
@@ -82,7 +100,7 @@ function currentRun() {
     const [action, target, breaks] = here.next[edge]
     const after = stateOf(target)
     if (breaks?.includes(tab)) after.distance = 0
-    steps.push({ ...actionOf(action), ...(story && { story }), number: steps.length + 1, before: here, after })
+    steps.push(asRow({ ...actionOf(action), ...(story && { story }), number: steps.length + 1, before: here, after }))
     visited.push(after)
     here = after
   }

@@ -30,6 +30,11 @@ class RecordedCall:
     """The content of the answer."""
 
     @property
+    def method(self) -> tuple[str, str]:
+        """The callee and the name of its method."""
+        return self.envelope.to, self.envelope.message.method
+
+    @property
     def has_result(self) -> bool:
         """Whether it has returned a value other than None, or raised an exception."""
         return getattr(self.result, "value", self.result) is not None
@@ -41,6 +46,7 @@ class CallLog:
     def __init__(self, trace: Trace) -> None:
         self._trace = trace
         self.calls: list[RecordedCall] = []
+        self._ended: dict[int, list[RecordedCall]] = {}
         running: list[RecordedCall] = []
         for step in trace.steps:
             request, envelope = self.received(step), step.action.envelope
@@ -53,9 +59,12 @@ class CallLog:
                     call.ended_by = step.number
                     call.answer = trace.messages[number]
                     call.result = sent.message
+                    self._ended.setdefault(step.number, []).append(call)
                     running.remove(call)
             if step.crashed:
                 running = [call for call in running if call.request.to != step.node]
+        self._begun = {call.begun_by: call for call in self.calls}
+        self._answered_by_step = {call.answer.delivered_by: call for call in self.calls if call.answer}
 
     def _answered(
         self, step: TraceStep, answer: Envelope, running: Sequence[RecordedCall]
@@ -67,7 +76,7 @@ class CallLog:
         unfinished = Counter(request for caller, request in served if caller == answer.to)
         finished = Counter(call.envelope.message for call in calls) - unfinished
         calls = [call for call in calls if call.envelope.message in finished]
-        chain = set(self.message_chain(step.number))
+        chain = set(self.message_chain(step.number, since=calls[0].begun_by)) if calls else set()
         return max(calls, key=lambda call: call.begun_by if call.begun_by in chain else 0, default=None)
 
     def received(self, step: TraceStep) -> TraceMessage | None:
@@ -75,9 +84,15 @@ class CallLog:
         is_delivery = step.kind.effects.delivers and step.message is not None
         return self._trace.messages[step.message or 0] if is_delivery else None
 
-    def message_chain(self, number: int) -> Iterator[int]:
-        """Yield a step, the step that sent its message, and so on, back to one that received no message."""
-        while number:
+    def is_received_late(self, step: TraceStep) -> bool:
+        """Return whether a step's node has done something else while the step's message was on its way."""
+        message = self.received(step)
+        between = self._trace.steps[message.sent_by : step.number - 1] if message else ()
+        return any(other.node == step.node for other in between)
+
+    def message_chain(self, number: int, *, since: int) -> Iterator[int]:
+        """Yield a step, the step that sent its message, and so on, but none before the step ``since``."""
+        while number >= max(since, 1):
             yield number
             message = self.received(self._trace.steps[number - 1])
             number = message.sent_by if message else 0
@@ -90,15 +105,15 @@ class CallLog:
 
     def begun_in(self, number: int) -> RecordedCall | None:
         """Return the call whose request a step delivers."""
-        return next((call for call in self.calls if call.begun_by == number), None)
+        return self._begun.get(number)
 
     def ended_in(self, number: int) -> list[RecordedCall]:
         """Return the calls that a step answers."""
-        return [call for call in self.calls if call.ended_by == number]
+        return self._ended.get(number, [])
 
     def answered_in(self, number: int) -> RecordedCall | None:
         """Return the call whose answer a step delivers."""
-        return next((call for call in self.calls if call.answer and call.answer.delivered_by == number), None)
+        return self._answered_by_step.get(number)
 
 
 def has_only_calls(trace: Trace) -> bool:
@@ -113,6 +128,17 @@ def has_only_calls(trace: Trace) -> bool:
 def runs_tasks(trace: Trace, node: str | None) -> bool:
     """Return whether a node runs ``async`` functions, as opposed to a service, a database, a queue or the network."""
     return node is not None and isinstance(state := trace.states[0][node], Server) and bool(state._runs())
+
+
+def results_of(step: TraceStep) -> dict[str, Any]:
+    """Return the results of the functions that a client or a worker ends in a step."""
+    return {
+        entry[0]: change.after[entry[0]]
+        for change in step.changes
+        if (change.where, change.field) == (step.node, "results")
+        for entry in change.after.entries  # these are encoded, so no ``__eq__`` of the user's decides
+        if entry not in change.before.entries
+    }
 
 
 def values_in(message: Any) -> set[str]:

@@ -5,12 +5,13 @@ import random
 import pytest
 from designs.design import DESIGNS
 from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
+from testkit.function_designs import Backfill
 from testkit.racing_code import Counting
 from testkit.shop import Store
 
 from everyway import check
 from everyway.api.views import run_page
-from everyway.counterexamples.drawing.layout import routes
+from everyway.counterexamples.drawing.layout import lay_out_picture, routes
 from everyway.counterexamples.page import as_html
 from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.runs.recording import record
@@ -69,6 +70,10 @@ def assert_same_arrows(browser, report, path):
     path.write_text(as_html(data | space.tables()), encoding="utf-8")
     browser.open(path)
     trace = report.trace(report.verdicts[data["chosen"]])
+    if tab["callRows"]:
+        drawn = [str(route.message.number) for route in lay_out_picture(trace).routes if route.fate != MERGED]
+        assert sorted(arrow.split()[0] for arrow in browser(ARROWS)) == sorted(drawn)
+        browser("document.querySelector('#walk button').click()")
     assert sorted(browser(ARROWS)) == arrows_of_diagram(continued(trace))
     for edges, run in walks:
         if edges != tab["taken"]:
@@ -123,3 +128,17 @@ def test_a_run_of_four_nodes_fits_beside_the_panel_of_a_small_laptop(tmp_path):
         small.open(path)
         assert small("document.querySelector('.writes-head') !== null")
         assert not small("document.getElementById('run').classList.contains('scrolls')")
+
+
+def test_a_run_of_functions_has_one_row_for_each_call_until_all_steps_are_asked_for(browser, tmp_path):
+    numbers = "[...document.querySelectorAll('.row .number')].map((one) => Number(one.textContent))"
+    assert_same_arrows(browser, check(Backfill(), crashes=0), tmp_path / "calls.html")
+    browser.open(tmp_path / "calls.html")
+    assert browser(numbers) == [11, 12, 13, 16, 17, 19, 20, 21]
+    browser.press("ArrowLeft", "ArrowLeft", "ArrowLeft")
+    assert browser("document.querySelector('.now .say').textContent") == (
+        "user: app.save(key=x, value=fresh) returns saved"
+    )
+    browser.click(".fold")
+    assert browser(numbers) == list(range(1, 22))
+    assert browser.errors == []
