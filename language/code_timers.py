@@ -6,6 +6,7 @@ may start at any time in between, so the remaining times form a *zone*: a set of
 """
 
 import math
+from collections.abc import Iterable, Iterator
 from enum import Enum
 from fractions import Fraction
 from functools import lru_cache
@@ -45,13 +46,22 @@ class Wait(Enum):
     """The step ignores the clock, as a premature timeout does."""
 
 
+@frozen
+class PeerTimer:
+    """A timer whose index is the node that it awaits, and not its position, so that it is renamed with that node."""
+
+    peer: NodeId
+    seconds: float | None
+    """The duration of a new timer; None for an existing one."""
+
+
 @frozen(eq=False)
 class TimerUpdate:
     """The change that a step makes to its node's timers."""
 
-    running: tuple[int | float, ...] = ()
+    running: tuple[int | float | PeerTimer, ...] = ()
     """The timers after the step: an int is the index of an existing timer, a float the seconds of a new one."""
-    trigger: int | None = None
+    trigger: int | NodeId | None = None
     """The index of the timer that fires, or ``ANY_TIME``; None for a step that does not wait for time."""
     wait: Wait = Wait.IGNORED
 
@@ -72,7 +82,7 @@ class Timer:
     """A running timer."""
 
     node: NodeId
-    index: int
+    index: int | NodeId
     ticks: int
     """Its total duration."""
     outlived: int = 0
@@ -128,7 +138,7 @@ def advance(clock: Clock, node: NodeId, update: TimerUpdate) -> Clock | None:
             timers = _age(timers, bounds, fired)
     # Each timer after the step is an existing timer, or the present plus a duration.
     kept = [(timer, place, 0) for place, timer in enumerate(timers, 1) if timer.node != node]
-    for index, timer in enumerate(update.running):
+    for index, timer in _indexed(update.running):
         if isinstance(timer, float):
             ticks = max(1, round(Fraction(timer) * TICKS_PER_SECOND))
             kept.append((Timer(node, index, ticks), 0, ticks))
@@ -140,6 +150,17 @@ def advance(clock: Clock, node: NodeId, update: TimerUpdate) -> Clock | None:
             (one, other, int(bounds[i][j]) + ahead - behind) for (one, i, ahead), (other, j, behind) in pairs
         )
     )
+
+
+def _indexed(
+    running: Iterable[int | float | PeerTimer],
+) -> Iterator[tuple[int | NodeId, int | NodeId | float]]:
+    """Yield the new index of each running timer, with its former index or its duration."""
+    for place, timer in enumerate(running):
+        if isinstance(timer, PeerTimer):
+            yield timer.peer, timer.peer if timer.seconds is None else timer.seconds
+        else:
+            yield place, timer
 
 
 def _age(timers: list[Timer], bounds: Bounds, fired: int) -> list[Timer]:

@@ -5,8 +5,8 @@ reduction requires.
 """
 
 import math
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple, Self
 
 from attrs import evolve, field, frozen
@@ -24,8 +24,9 @@ from everyway.language import (
     on,
     timeout,
 )
-from everyway.language.code_timers import ANY_TIME, TimerUpdate
-from everyway.language.finding import REQUESTS_MERGED, Finding
+from everyway.language.code_timers import ANY_TIME, PeerTimer, TimerUpdate
+from everyway.language.copying import with_fields
+from everyway.language.finding import QUEUED_COPIES_MERGED, Finding
 from everyway.language.message import Call, Envelope
 from everyway.language.node import Server
 from everyway.language.semantics.call_changes import CallEnd
@@ -49,6 +50,8 @@ class StoredMessage(NamedTuple):
     """How often it has been delivered; always 0 without ``max_deliveries``, so that redeliveries repeat a state."""
     avoids: NodeId = ""
     """A consumer that does not get the next delivery."""
+    is_repeat: bool = False
+    """Whether it is a needless delivery. The original stays in the queue, so the outcome of this one is ignored."""
 
 
 Backlog = frozenset[tuple[int, StoredMessage]]
@@ -83,6 +86,7 @@ class MessageQueue(Server):
 
     role = "queue"
     can_crash = False
+    _is_queue = True
     _consumers: frozenset[NodeId] = field(repr=False)
     _max_deliveries: int | None = field(repr=False)
     _visibility: float = field(repr=False)
@@ -90,8 +94,8 @@ class MessageQueue(Server):
     _repeats_left: int = durable(0)
     _redrives_left: int = durable(0)
     _waiting: Backlog = durable(frozenset())
-    _held: tuple[tuple[NodeId, StoredMessage], ...] = durable(())
-    """The deliveries in progress, the oldest first. The timers are in the same order."""
+    _held: frozenset[tuple[NodeId, StoredMessage]] = durable(frozenset())
+    """The deliveries in progress, by consumer."""
     _dead_letters: Backlog = durable(frozenset())
     _copy_bound: int = field(default=1, repr=False)
     _merges: _MergeRecord = field(factory=_MergeRecord, repr=False)
@@ -108,7 +112,7 @@ class MessageQueue(Server):
 
     @property
     def _unfinished(self) -> list[StoredMessage]:
-        return [*(stored for _, stored in self._held), *self._unpack(self._waiting)]
+        return [*(stored for _, stored in self._held if not stored.is_repeat), *self._unpack(self._waiting)]
 
     @on(object)
     def handle(self, envelope: Envelope) -> Step:
@@ -125,7 +129,7 @@ class MessageQueue(Server):
             answer = Result() if isinstance(envelope.message, Request) else Queued()
             sends.append(Send((envelope.sender,), answer, is_ordered=True, call=Call.ANSWER, number=0))
         if self._omits_copy(envelope.message, self._unfinished, is_abandoned=envelope.call is Call.FORGOTTEN):
-            return self._step_to(self, "merge it with its copies", sends)
+            return self._step_to(self, "omit it, as the limit on copies is reached", sends)
         waiting = self._pack([*self._unpack(self._waiting), StoredMessage(envelope.message)])
         return self._step_to(evolve(self, waiting=waiting), "store it", sends)
 
@@ -152,33 +156,36 @@ class MessageQueue(Server):
             rest = waiting.copy()
             rest.remove(stored)
             for consumer in sorted(self._consumers - self.calls - {stored.avoids}):
-                yield evolve(self, waiting=self._pack(rest))._deliver(stored, consumer, "deliver")
+                counted = StoredMessage(stored.message, stored.deliveries + 1 if self._max_deliveries else 0)
+                yield evolve(self, waiting=self._pack(rest))._deliver(counted, consumer)
                 if (
                     self._repeats_left
                 ):  # the original may overlap this delivery, or follow its acknowledgement
-                    after = evolve(self, repeats_left=self._repeats_left - 1)
-                    yield after._deliver(stored, consumer, "deliver a copy of")
+                    repeat = StoredMessage(stored.message, is_repeat=True)
+                    yield evolve(self, repeats_left=self._repeats_left - 1)._deliver(repeat, consumer)
 
-    def _deliver(self, stored: StoredMessage, consumer: NodeId, verb: str) -> Step:
-        deliveries = stored.deliveries + 1 if self._max_deliveries else 0
-        after = evolve(self, held=(*self._held, (consumer, StoredMessage(stored.message, deliveries))))
-        label = f"{verb} {stored.message} to {consumer}" + (
-            f" (delivery {deliveries})" if deliveries > 1 else ""
-        )
+    def _deliver(self, stored: StoredMessage, consumer: NodeId) -> Step:
+        after = evolve(self, held=self._held | {(consumer, stored)})
+        label = f"deliver {'a copy of ' if stored.is_repeat else ''}{stored.message} to {consumer}"
+        if stored.deliveries > 1:
+            label += f" (delivery {stored.deliveries})"
         send = Send((consumer,), stored.message, is_ordered=True, call=Call.REQUEST, number=0)
         return evolve(self._step_to(after, label, [send], trigger=ANY_TIME), is_fair_per_message=True)
 
     @timeout(awaiting=lambda node: node.calls)
     def end_visibility_timeout(self) -> Iterator[Step]:
         """Take a message back. Its consumer does not notice, and may still be working on it."""
-        for index, (consumer, _) in enumerate(self._held):
-            step = self._take_back(consumer, has_timed_out=True, trigger=index)
+        for consumer in sorted(self.calls):
+            step = self._take_back(consumer, has_timed_out=True)
             yield evolve(step, changes=(CallEnd(self.id, consumer, by_caller=True, number=0),))
 
-    def _take_back(self, consumer: NodeId, *, has_timed_out: bool, trigger: int | None = None) -> Step:
+    def _take_back(self, consumer: NodeId, *, has_timed_out: bool) -> Step:
         """Return the step in which a delivery fails."""
         stored, after = dict(self._held)[consumer], self._without_delivery(consumer)
         subject = f"{stored.message} from {consumer}" if has_timed_out else "it"
+        trigger = consumer if has_timed_out else None
+        if stored.is_repeat:
+            return self._step_to(after, f"forget the copy for {consumer}", trigger=trigger)
         if stored.deliveries == self._max_deliveries:
             after = after._with_dead_letter(stored.message)
             return self._step_to(after, f"move {subject} to the dead letters", trigger=trigger)
@@ -206,16 +213,17 @@ class MessageQueue(Server):
             yield self._step_to(after, "move the dead letters back", trigger=ANY_TIME)
 
     def _without_delivery(self, consumer: NodeId) -> Self:
-        return evolve(self, held=tuple(one for one in self._held if one[0] != consumer))
+        return evolve(self, held=frozenset(one for one in self._held if one[0] != consumer))
 
     def _step_to(
-        self, after: Self, label: str, sends: Iterable[Send] = (), trigger: int | None = None
+        self, after: Self, label: str, sends: Iterable[Send] = (), trigger: NodeId | int | None = None
     ) -> Step:
         """Return the step to another state, in which each delivery has an open call and a timer."""
-        indices = {consumer: index for index, (consumer, _) in enumerate(self._held)}
-        busy = [consumer for consumer, _ in after._held]
-        timers = TimerUpdate(tuple(indices.get(consumer, self._visibility) for consumer in busy), trigger)
-        return Step(evolve(after, calls=frozenset(busy)), tuple(sends), label, timers=timers)
+        busy = sorted(consumer for consumer, _ in after._held)
+        running = tuple(PeerTimer(name, None if name in self.calls else self._visibility) for name in busy)
+        return Step(
+            evolve(after, calls=frozenset(busy)), tuple(sends), label, timers=TimerUpdate(running, trigger)
+        )
 
     def _pack(self, messages: Iterable[StoredMessage]) -> Backlog:
         if self._is_ordered:
@@ -246,8 +254,14 @@ class MessageQueue(Server):
                 )
         return evolve(self, copy_bound=copy_bound)
 
+    def _interchangeable(self, nodes: Mapping[NodeId, Node]) -> Iterable[Collection[NodeId]]:
+        equal: defaultdict[Node, list[NodeId]] = defaultdict(list)
+        for name in sorted(self._consumers):
+            equal[with_fields(nodes[name], {"id": ""})].append(name)
+        return equal.values()
+
     def _findings(self, nodes: Mapping[NodeId, Node]) -> Iterable[Finding]:
-        return [REQUESTS_MERGED] if self._merges.has_merged else []
+        return [QUEUED_COPIES_MERGED] if self._merges.has_merged else []
 
     def _part_names(self) -> list[str]:
         return ["pending", "dead"]
@@ -285,6 +299,7 @@ def queue(
 
     The queue never crashes. Each message gets its turn at each consumer, but the last delivery avoids one that has
     just timed out. Four equal messages are stored, or two from abandoned calls; ``copies=`` raises these limits.
+    Equal consumers are interchangeable.
 
     The sources are Amazon SQS (``ReceiveMessage`` for the timeout and dead letters, ``DeleteMessage`` for repeats and
     late acknowledgements, "FIFO queue delivery logic") and RabbitMQ ("Consumer Acknowledgements and Publisher

@@ -172,6 +172,19 @@ def read_interchangeable(protocol: Protocol, names: Sequence[NodeId]) -> tuple[t
     return found
 
 
+def implied_groups(start: Mapping[NodeId, Node]) -> tuple[tuple[NodeId, ...], ...]:
+    """Return disjoint groups of nodes that may be interchangeable without a declaration, such as equal consumers.
+
+    A search tests their symmetry like a declared one, and does without it if it fails.
+    """
+    groups: list[tuple[NodeId, ...]] = []
+    for node in start.values():
+        for group in node._interchangeable(start):
+            if len(group) > 1 and set(group).isdisjoint(itertools.chain(*groups)):
+                groups.append(tuple(group))
+    return tuple(groups)
+
+
 @about_member("links")
 def read_links(protocol: Protocol, nodes: Mapping[NodeId, Node]) -> dict[tuple[NodeId, NodeId], Network]:
     """Return the networks that the protocol declares for individual links; the first matching entry applies."""

@@ -9,7 +9,7 @@ cause of bugs, and requests cannot pile up, because ``with_merged_requests`` lim
 from attrs import evolve
 
 from everyway.language.action import Action, Kind
-from everyway.language.finding import COPY_WITHHELD, REQUESTS_MERGED, copies_bounded
+from everyway.language.finding import COPY_WITHHELD, QUEUED_COPIES_MERGED, REQUESTS_MERGED, copies_bounded
 from everyway.language.message import Call, Envelope
 from everyway.language.network import Link
 from everyway.language.world import World
@@ -66,9 +66,15 @@ def with_merged_requests(system: SystemDefinition, link: Link) -> Link:
     """Return a link without the abandoned requests that exceed their limit, and record that for the report."""
     calls = link.calls
     for request, number in link.calls.further:
-        if number > system.copy_bound + 1 and number > abandoned_limit(system, request):
+        if system.start[request.sender]._is_queue:
+            # A consumer takes one delivery at a time, so late ones do not pile up on their way to it.
+            is_merged, rule = number > system.copy_bound, QUEUED_COPIES_MERGED
+        else:
+            is_merged = number > system.copy_bound + 1 and number > abandoned_limit(system, request)
+            rule = REQUESTS_MERGED
+        if is_merged:
             calls = evolve(calls, further=calls.further - {(request, number)})
-            system.applied_rules.add(REQUESTS_MERGED)
+            system.applied_rules.add(rule)
     return link if calls is link.calls else evolve(link, calls=calls)
 
 

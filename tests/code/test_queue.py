@@ -1,10 +1,11 @@
 """``queue`` allows what a real broker allows, and no more."""
 
 import asyncio
+import random
 from functools import partial
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway import (
     Fairness,
@@ -23,8 +24,10 @@ from everyway import (
     eventually_always,
     on,
 )
-from everyway.code import Queued, client, process, queue, service
+from everyway.code import Queued, client, pick, process, queue, service
 from everyway.explorer import Exploration
+from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.renaming import rename_nodes
 from everyway.testing import assert_holds, assert_violated
 
 pytestmark = pytest.mark.all_rules
@@ -142,7 +145,7 @@ def test_a_message_outlives_a_crash_of_its_consumer():
     assert final_logs(logged("a", repeats=0), crashes="1:c", restarts=1) == {("a",), ("a", "a")}
 
 
-@pytest.mark.filterwarnings("ignore:.*the equal requests")
+@pytest.mark.filterwarnings("ignore:.*the equal messages")
 @pytest.mark.parametrize("max_deliveries", [2, None])
 def test_a_consumer_that_stays_down_does_not_keep_a_message_from_the_others(max_deliveries):
     assert_holds(
@@ -185,6 +188,90 @@ def test_the_copies_from_an_endless_retry_are_limited_and_the_report_says_so(cop
         protocol, always(lambda world: world["c"].seen <= {"a"}, name="p"), losses="any", copies=copies
     )
     assert "requests-merged" in [finding.code for finding in report.findings]
+
+
+@pytest.mark.parametrize(("copies", "most"), [(None, 2), (2, 3)])
+def test_a_late_delivery_overlaps_the_next_one_at_the_same_consumer(copies, most):
+    worlds = worlds_of(logged("a", repeats=0), copies, partitions="1:broker")
+    assert any(f"({most} tasks)" in str(world["c"]) for world in worlds)
+    assert not any(f"({most + 1} tasks)" in str(world["c"]) for world in worlds)
+
+
+def test_acknowledging_one_of_two_overlapping_deliveries_deletes_the_message():
+    class Lock(Log):
+        is_taken = False
+
+        def take(self):
+            was_taken, self.is_taken = self.is_taken, True
+            return not was_taken
+
+        def release(self):
+            self.is_taken = False
+
+    async def handle(item, log):
+        if await log.take():  # otherwise it trusts the other consumer, and acknowledges
+            is_done = pick(True, False)
+            await (log.add(item) if is_done else log.release())
+            if not is_done:
+                raise ValueError(item)
+
+    @eventually_always
+    def is_not_lost(world):
+        return bool(world["log"].entries or world["broker"].dead)
+
+    def locking(repeats):
+        broker = queue("c", "d", max_deliveries=2, repeats=repeats)
+        consumers = dict.fromkeys("cd", process(handle, log="log"))
+        return model(sender=sender_of("a"), broker=broker, **consumers, log=service(Lock))
+
+    assert_holds(locking(0), is_not_lost, crashes=0)
+    assert_violated(locking(1), is_not_lost, crashes=0)
+
+
+def test_only_equal_consumers_are_interchangeable():
+    nodes = {"c": Consumer(), "d": Consumer(runs=1), "e": Consumer(), "other": Consumer()}
+    assert System(model(broker=queue("c", "d", "e"), **nodes)).interchangeable == (("c", "e"),)
+
+
+def test_a_promise_about_one_of_two_equal_consumers_is_decided_without_symmetry():
+    inboxes = dict.fromkeys("cd", service(Inbox))
+    protocol = model(sender=sender_of("a"), broker=queue("c", "d", repeats=0), **inboxes)
+    for name in "cd":
+        assert_violated(protocol, always(lambda world, name=name: not world[name].seen, name="p"), crashes=0)
+
+
+@pytest.mark.parametrize(
+    "seed", [1, 2, *(pytest.param(n, marks=pytest.mark.campaign) for n in range(3, 30))]
+)
+def test_symmetry_merges_exactly_the_states_that_differ_in_the_names_of_consumers(seed):
+    rng = random.Random(seed)
+    options = {
+        "max_deliveries": rng.choice([1, 2]),
+        "ordered": rng.random() < 0.3,
+        "repeats": rng.choice([0, 1]),
+    }
+    faults = rng.choice([{"premature": 1}, {"losses": 1}, {"crashes": "1:process"}])
+    protocol = logged(rng.choice(["a", "poison"]), consumers="cd", seconds=rng.choice([0, 3, 6]), **options)
+    system = System(protocol, Faults(**faults))
+    worlds = set(Exploration(system).run().states)
+    search = TableSearch(system, symmetry=True).run()
+    found = {search.world(number) for number in range(search.store.count)}
+    assert len(worlds) / 2 <= len(found) < len(worlds)
+    assert found | {swapped(world) for world in found} == worlds
+
+
+def swapped(world):
+    """Return a world of ``logged`` in which the consumers c and d have each other's names."""
+
+    def renamed(value):
+        return rename_nodes(value, {"c": "d", "d": "c"})
+
+    def moved(values):
+        *others, c, d, log = renamed(values)
+        return (*others, d, c, log)
+
+    parts = {name: moved(getattr(world, name)) for name in ("states", "up", "mailboxes")}
+    return evolve(world, clock=renamed(world.clock), **parts)
 
 
 class Job(Message): ...

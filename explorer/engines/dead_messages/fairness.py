@@ -43,6 +43,7 @@ def reduced_fairness(fairness: Fairness, renamings: Renamings, *, are_timeouts_f
 
     def class_of(action: Action) -> FairnessClass | None:
         original = fairness.of(action)
-        return None if original is None else weaken(original, action.is_late)
+        may_be_late = action.is_late or action.is_fair_per_message  # such a class has both kinds of steps
+        return None if original is None else weaken(original, may_be_late)
 
     return class_of
