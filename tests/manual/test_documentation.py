@@ -204,8 +204,9 @@ def test_the_test_of_the_tutorial_catches_the_forgotten_timer():
 
 
 @pytest.mark.slow
-def test_the_last_design_of_the_tutorial_on_functions_survives_the_faults_that_break_its_drafts():
+def test_the_tutorial_on_functions_finds_its_bug_and_repairs_it():
     with saved_as_module(read_page("learn/functions.md")) as module:
+        module.test_the_promises_catch_a_repeated_delivery()
         assert_holds(module.Final(), crashes=1, restarts=1)
 
 
