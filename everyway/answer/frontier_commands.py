@@ -77,14 +77,18 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
         yield command_of(usual, model, names, options=options or ["--reduce"] * frontier.is_reducible)
 
 
-def first_open_check(frontier: Frontier) -> Check | None:
-    """Return the first check that a search without any violating run has left undecided; None if there is none."""
+def blocking_check(frontier: Frontier) -> Check | None:
+    """Return the check that keeps a search without any violating run from passing; None if there is none.
+
+    Among the open cells, that of partitions comes first, as it usually has the most states.
+    """
     if frontier.mistakes or frontier.unconfirmed or frontier.stuck_call or frontier.growth:
         return None
     bounded = _within_smallest_bound(frontier)
-    if _undecided_without_faults(frontier):
+    if any(not frontier[prop.name].holds_without_faults for prop in _undecided_without_faults(frontier)):
         return bounded
-    return next((_with_one_more_kind(bounded, kind) for kind in frontier.open_cells), None)
+    kinds = sorted(frontier.open_cells, key=lambda kind: kind != "partitions")
+    return _with_one_more_kind(bounded, kinds[0]) if kinds else None
 
 
 def _within_smallest_bound(frontier: Frontier) -> Check:

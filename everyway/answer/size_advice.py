@@ -24,7 +24,7 @@ from everyway.language.transition_system import runs_code
 from everyway.support.naming import enumerated
 
 from .follow_up import MAX_STAGE_CPU_SECONDS, decide_unaudited, skipping_unfit_checks
-from .frontier_commands import first_open_check
+from .frontier_commands import blocking_check
 
 if TYPE_CHECKING:
     from everyway.explorer.automatic.frontier.frontier import Frontier
@@ -49,12 +49,12 @@ class _Size:
 
 
 def advise_on_size(frontier: Frontier) -> list[str]:
-    """Return what makes the first open cell smaller, if it is large. This runs several short searches."""
+    """Return what makes an open cell smaller, if it is large. This runs several short searches."""
     is_hurried = frontier.ended_by not in (Ending.DONE, Ending.MAX_WORK)
     if is_hurried or frontier.states < MIN_STATES or not runs_code(frontier.check.system):
         return []
     with skipping_unfit_checks(), limiting_cpu(MAX_STAGE_CPU_SECONDS):
-        if (check := first_open_check(frontier)) is not None:
+        if (check := blocking_check(frontier)) is not None:
             return describe_smaller_designs(check, min(frontier.states, MAX_STATES), frontier.deadline)
     return []
 

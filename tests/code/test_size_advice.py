@@ -82,6 +82,6 @@ def test_an_undecided_search_gives_the_advice(monkeypatch):
     found = climb(design(a=1, b=3, c=1), anything, within=math.inf, max_work=0.01, workers=1)
     assert found.outcome is Outcome.UNKNOWN
     assert answer_of(found).advice()[0] == (
-        f"under losses there are more than 100 states, but {states(design(a=1, c=1), losses=1)} without b. "
-        "Leave it out; a bug that needs it is then missed"
+        "under partitions there are more than 100 states. Leave out b first: without faults, "
+        f"{states(design(a=1, c=1))} states of more than 100 remain; a bug that needs it is then missed"
     )
