@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator
 
 from attrs import evolve
 
-from everyway.counterexamples.trace import CallRows, Kind, Trace
+from everyway.counterexamples.trace import CallRows, Kind, Trace, TraceStep
 from everyway.language.message import Call
 
 from .call_log import CallLog, RecordedCall, has_only_calls, results_of, runs_tasks
@@ -58,7 +58,7 @@ def with_call_rows(trace: Trace, *, length: int) -> Trace:
 
 def _pinned_steps(trace: Trace) -> Iterator[int]:
     """Yield the steps that a report points at, or beside which it draws something."""
-    yield from (*trace.all_marked, *trace.blamed)
+    yield from (*trace.all_marked, *trace.blamed, *trace.repeated[:1])
     yield from (group.step for group in dangling_messages(continued(trace)) if not group.is_incidental)
     yield from (step.number for step in trace.steps if step.edits or trace.shadow_after(step.number))
 
@@ -79,7 +79,7 @@ def _silent_steps(trace: Trace, log: CallLog, pinned: Collection[int]) -> frozen
         return call.answer.delivered_by is not None
 
     for step in trace.steps:
-        is_ordinary = step.kind in (Kind.DELIVERY, Kind.CHOICE) and not step.is_fault
+        is_ordinary = not step.is_fault and (step.kind in (Kind.DELIVERY, Kind.CHOICE) or _polls(trace, step))
         has_result = any(value is not None for value in results_of(step).values())
         if step.number in pinned or has_result or not (is_ordinary and runs_tasks(trace, step.node)):
             continue
@@ -93,6 +93,13 @@ def _silent_steps(trace: Trace, log: CallLog, pinned: Collection[int]) -> frozen
         if all(map(is_told_elsewhere, log.ended_in(step.number))):
             silent.add(step.number)
     return frozenset(silent)
+
+
+def _polls(trace: Trace, step: TraceStep) -> bool:
+    """Return whether a step in the loop of a run only ends a sleep, and makes the next call."""
+    if step.kind is not Kind.TIMEOUT or step.number not in trace.repeated:
+        return False
+    return bool(step.sent) and not trace.states[step.number - 1][step.node].calls
 
 
 def _is_overtaken(trace: Trace, call: RecordedCall) -> bool:

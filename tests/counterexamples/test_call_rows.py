@@ -1,5 +1,6 @@
 """A run of functions has one row for each call, in the terminal, the pictures and the page alike."""
 
+import asyncio
 import random
 import re
 from functools import partial
@@ -10,9 +11,9 @@ from testkit.function_designs import Backfill, Busy, Inbox, Store
 from testkit.random_cases import seeded
 from testkit.svg_boxes import words_of
 
-from everyway import Protocol, always, check, possible
+from everyway import Protocol, always, check, eventually, possible
 from everyway.api.views import run_page
-from everyway.code import client, process, service, sqlite
+from everyway.code import client, process, service, sqlite, worker
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.mermaid import to_mermaid
 from everyway.counterexamples.drawing.svg import to_svg
@@ -164,6 +165,30 @@ def test_a_short_run_keeps_all_its_steps():
 
     report = check(Model(), always(lambda world: not world["store"].rows, name="p"), crashes=0)
     assert numbers_in(text_of(report.trace(report.shown()))) == [1, 2]
+
+
+def test_a_loop_shows_the_calls_that_poll_but_only_its_first_sleep():
+    async def watch(store):
+        for key in "abc":
+            await store.put(key, 1)
+        while True:
+            await asyncio.sleep(1)
+            await store.get("x")
+            await asyncio.sleep(1)
+            await store.get("y")
+
+    class Model(Protocol):
+        def nodes(self):
+            return {"job": worker(watch, store="store"), "store": service(Store())}
+
+    report = check(Model(), eventually(lambda world: "x" in world["store"].rows, name="p"), crashes=0)
+    loop = [row[5:] for row in rows_of(report.trace(report.shown()))[3:]]
+    assert [re.sub(r"\d+", "N", row) for row in loop if "key=" not in row] == [
+        "── loop: steps N to N repeat",
+        "job wakes up",
+        "── back to step N",
+    ]
+    assert loop[-3:-1] == ["job: store.get(key=x) (:N)", "job: store.get(key=y) (:N)"]
 
 
 def random_trace(seed):
