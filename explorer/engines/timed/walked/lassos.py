@@ -5,24 +5,27 @@ a lock-out after an hour of heartbeats lies thousands of steps deep.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cache
+from functools import cache, partial
 from itertools import groupby
 
 from attrs import evolve
 
 from everyway.explorer.control import prices
+from everyway.explorer.engines.timed.fair_graph import is_fair_loop
+from everyway.explorer.engines.timed.location import Edge, GuardedStep, Location, LocationGraph
+from everyway.explorer.engines.timed.schedule import NO_SCHEDULE, timed_run
+from everyway.explorer.engines.timed.trails import Trail
 from everyway.explorer.liveness.decision import violated
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.temporal import truth
+from everyway.language.boundary import boundary_of
 from everyway.language.fairness import Strength, fairness_classes
+from everyway.language.time.timed_system import Ticks
 from everyway.support.errors import EverywayError
 
-from .fair_graph import is_fair_loop
-from .location import Edge, GuardedStep, Location, LocationGraph
-from .schedule import NO_SCHEDULE, timed_run
-from .trails import Trail
+from .shrinking import TimedShrinker
 
 Letter = frozenset[Property]
 """The atoms that are true in a state."""
@@ -36,6 +39,7 @@ class LassoJudge:
         self.promises = [prop for prop in properties if prop.kind is PropertyKind.TEMPORAL]
         self._atoms = properties_to_evaluate(self.promises)
         self._class_of = fairness_classes(graph.clocks.system)
+        self._is_within = boundary_of(graph.clocks.system) or (lambda _: True)
         self.work = 0.0
         self._letter_at, self._is_fair = cache(self._find_letter), cache(self._find_fairness)
         self._letter_after = cache(lambda edge: self._letter_at(edge.target))
@@ -50,30 +54,53 @@ class LassoJudge:
 
     def broken_by(self, stem: Trail, trail: Trail) -> Iterator[Property]:
         """Yield the promises that a fair lasso violates. Its loop, if any, leads from ``stem`` to ``trail``."""
-        if not self.promises:
+        if not self.promises or not self._lets_time_pass(
+            trail.location, trail.steps - stem.steps, trail.ticks - stem.ticks
+        ):
             return
-        if trail.ticks == stem.ticks and (trail.steps > stem.steps or not self._may_end(trail.location)):
-            return  # time must go on
         self.work += prices.WALK_LASSO_STEP * trail.steps
-        loop = tuple(trail.edges_since(stem.steps))
-        before = self._letters(stem.prefixes()[0].location, stem.edges_since())
-        letters = before + self._letters(stem.location, loop)
-        for prop in self.promises:
-            if not truth(prop.formula, letters, len(before))[0] and self._is_fair(stem.location, loop):
-                yield prop
+        yield from self._violated(stem.prefixes()[0].location, trail.edges_since(), stem.steps)
 
     def verdict(self, prop: Property, stem: Trail, trail: Trail) -> Verdict:
-        """Return the violation that ``broken_by`` has found, with times that are computed anew."""
-        run = timed_run(self._graph, trail.prefixes()[0].location, trail.edges_since(), stem.steps)
-        if run is None:
+        """Return the violation that ``broken_by`` has found, with a shrunk stem, and times that are computed anew."""
+        start, loop_length = trail.prefixes()[0].location, trail.steps - stem.steps
+        shrinker = TimedShrinker(self._graph, start, partial(self._if_violating, prop, start, loop_length))
+        edges = shrinker.shrink(trail.edges_since(), loop_length)
+        loop = len(edges) - loop_length
+        if (run := timed_run(self._graph, start, edges, loop)) is None:
             raise EverywayError(NO_SCHEDULE)
         path, times = run
-        return evolve(
-            violated(prop, path, stem.steps, self._graph.clocks.system, self._class_of), times=times
-        )
+        return evolve(violated(prop, path, loop, self._graph.clocks.system, self._class_of), times=times)
 
-    def _may_end(self, location: Location) -> bool:
-        invariant = self._graph.invariant(location)
+    def _if_violating(
+        self, prop: Property, start: Location, loop_length: int, edges: list[Edge]
+    ) -> list[Edge] | None:
+        """Return some edges if their last ones form a fair loop within the time bounds, which violates a promise."""
+        locations, loop = [start, *(edge.target for edge in edges)], len(edges) - loop_length
+        end = locations[-1]
+        if loop < 0 or locations[loop] != end or not self._is_within(end.world) or self.owed_repair(end):
+            return None
+        if prop not in self._violated(start, edges, loop):
+            return None
+        if (run := timed_run(self._graph, start, edges, loop)) is None:
+            return None
+        _, times = run
+        return edges if self._lets_time_pass(end, loop_length, times[-1] - times[loop]) else None
+
+    def _violated(self, start: Location, edges: Sequence[Edge], loop: int) -> Iterator[Property]:
+        """Yield the promises that a lasso violates, if it is fair. Its loop begins after ``loop`` edges."""
+        entry, repeated = edges[loop - 1].target if loop else start, tuple(edges[loop:])
+        before = self._letters(start, edges[:loop])
+        letters = before + self._letters(entry, repeated)
+        for prop in self.promises:
+            if not truth(prop.formula, letters, len(before))[0] and self._is_fair(entry, repeated):
+                yield prop
+
+    def _lets_time_pass(self, end: Location, loop_length: int, period: Ticks) -> bool:
+        """Return whether a loop takes time, or a run without a loop may stay in its last location."""
+        if loop_length:
+            return period > 0
+        invariant = self._graph.invariant(end)
         return not (invariant.limits or invariant.is_urgent)
 
     def _letters(self, start: Location, edges: Iterable[Edge]) -> list[Letter]:

@@ -9,22 +9,25 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.engines.timed.location import Edge, Location
+from everyway.explorer.engines.timed.plain_table import PlainTable
+from everyway.explorer.engines.timed.schedule import NO_SCHEDULE, timed_run
+from everyway.explorer.engines.timed.search import TimedSearch
+from everyway.explorer.engines.timed.stores import Merging
+from everyway.explorer.engines.timed.trails import Trail
+from everyway.explorer.engines.timed.traps import may_recover_by
+from everyway.explorer.engines.timed.zone import Zone
+from everyway.explorer.engines.timed.zone_search import Strategy
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.support.errors import EverywayError
 
-from .location import Edge, Location
-from .plain_table import PlainTable
-from .schedule import NO_SCHEDULE, timed_run
-from .search import TimedSearch
-from .stores import Merging
-from .trails import Trail
-from .traps import may_recover_by
-from .zone import Zone
-from .zone_search import Strategy
+from .shrinking import TimedShrinker
 
 ESCAPE_WORK = 0.15
 """The limit of each search."""
+SHRINKING_WORK = 0.5
+"""The limit of all searches that test the shorter runs into one trap."""
 
 
 class _EscapeSearch(TimedSearch):
@@ -68,11 +71,20 @@ class TrapJudge:
         first = bisect_left(
             trails, True, hi=len(trails) - 1, key=lambda one: self.is_trap(prop, one.location)
         )
-        if (run := timed_run(self._table.graph, trails[0].location, trails[first].edges_since())) is None:
+        graph, start = self._table.graph, trails[0].location
+
+        def if_trapped(edges: list[Edge]) -> list[Edge] | None:
+            is_affordable = bool(edges) and self.work < max_work
+            return edges if is_affordable and self.is_trap(prop, edges[-1].target) else None
+
+        max_work = self.work + SHRINKING_WORK
+        edges = TimedShrinker(graph, start, if_trapped).shrink(trails[first].edges_since())
+        if (run := timed_run(graph, start, edges)) is None:
             raise EverywayError(NO_SCHEDULE)
         path, times = run
-        broken = prop.judge(trails[first].location.world)
-        return Verdict(prop, Outcome.VIOLATED, path, broken, is_shortest=False, times=times)
+        return Verdict(
+            prop, Outcome.VIOLATED, path, prop.judge(path[-1].state), is_shortest=False, times=times
+        )
 
     def _search_escape(self, prop: Property, location: Location) -> bool:
         if not prop.is_premise_met(location.world) or prop.judge(location.world) is None:
