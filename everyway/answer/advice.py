@@ -64,14 +64,17 @@ def _advise_on_waits(report: CheckRecord) -> Iterator[str]:
         )
 
 
+def needs_unstated_pause(check: Check, verdict: Verdict) -> bool:
+    """Return whether a counterexample has a pause that is tried only by default, so that a fix may exclude it."""
+    system, steps = check.system, (visit.action for visit in (verdict.path or ())[1:])
+    if not isinstance(system, System) or verdict.outcome is not Outcome.VIOLATED:
+        return False
+    return any(map(FAULTS["pauses"].occurs_in, steps)) and tries_pauses(system) and not states_pauses(system)
+
+
 def _advise_on_pauses(check: Check, verdicts: Iterable[Verdict]) -> Iterator[str]:
     """Yield how to limit or exclude pauses, if a counterexample has one that the protocol does not state."""
-    violations = (verdict for verdict in verdicts if verdict.outcome is Outcome.VIOLATED)
-    steps = (visit.action for verdict in violations for visit in verdict.path or () if visit.action)
-    system = check.system
-    if not isinstance(system, System) or not any(map(FAULTS["pauses"].occurs_in, steps)):
-        return
-    if tries_pauses(system) and not states_pauses(system):
+    if any(needs_unstated_pause(check, verdict) for verdict in verdicts):
         yield (
             "by default, pauses of any length are tried. To check only one of limited length, add "
             'lasting={"pauses": LENGTH} to the Timing of the protocol, and assume(pauses=1) to its assumes. '

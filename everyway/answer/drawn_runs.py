@@ -44,13 +44,17 @@ def _may_be_superseded(found: Break | None) -> bool:
 
 
 def breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
-    """Return the first bug, unconfirmed run or known limit that shows something; if verbose, one for each promise."""
-    first: dict[str, Break] = {}
+    """Return the first bug, unconfirmed run or known limit that shows something.
+
+    If verbose, return each bug that has its own run, or else one run for each promise.
+    """
+    drawn: dict[object, Break] = {}
     for found in breaks_to_show(frontier):
-        is_wanted = is_verbose or (not first and is_instructive(found))
+        is_wanted = is_verbose or (not drawn and is_instructive(found))
         if is_wanted and case_of(found).run() is not None:
-            first.setdefault(found.verdict.property.name, found)
-    return list(first.values())
+            is_bug = found.is_mistake and is_confirmed(found)
+            drawn.setdefault(_steps_of(found) if is_bug else found.verdict.property.name, found)
+    return list(drawn.values())
 
 
 def is_instructive(found: Break) -> bool:
@@ -65,5 +69,5 @@ def hidden_breaks(frontier: Frontier, drawn: Sequence[Break]) -> list[Break]:
     return [found for found in breaks if _steps_of(found) not in map(_steps_of, drawn)]
 
 
-def _steps_of(found: Break) -> tuple[str, list[object]]:
-    return found.verdict.property.name, [visit.action for visit in found.verdict.path or ()]
+def _steps_of(found: Break) -> tuple[str, tuple[object, ...]]:
+    return found.verdict.property.name, tuple(visit.action for visit in found.verdict.path or ())

@@ -18,6 +18,7 @@ from everyway import (
     volatile,
 )
 from everyway.answer.answer import FrontierAnswer
+from everyway.answer.drawn_runs import breaks_to_draw
 from everyway.answer.shown_breaks import break_to_show
 from everyway.api import recheck
 from everyway.api.recheck import recheck_commands
@@ -140,3 +141,10 @@ def test_a_drawn_bug_leads_the_report_even_if_fewer_of_its_faults_suffice():
     smallest = found.mistakes[0]
     drawn = evolve(smallest, combination=Combination({"partitions": 1, "losses": 1}))
     assert break_to_show(found, drawn) is drawn
+
+
+def test_verbose_draws_the_run_of_each_bug():
+    found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+    drawn = [bug.combination.describe() for bug in breaks_to_draw(found, is_verbose=True)]
+    assert drawn == ["1 partition", "1 crash with restart"]
+    assert breaks_to_draw(found, is_verbose=False) == [found.mistakes[0]]

@@ -3,6 +3,7 @@
 Every route also withholds a pass that lacks the skew between the readers of a deadline.
 """
 
+import math
 from contextlib import nullcontext
 
 import pytest
@@ -11,6 +12,7 @@ from testkit.handover import Handover
 from testkit.outage_designs import Heartbeats
 
 from everyway import Protocol, Timing, assume, check, climb
+from everyway.api.recheck import recheck_commands
 from everyway.explorer.provenance.stored_request import StoredRequest, current_words
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
@@ -85,6 +87,19 @@ def test_a_deadline_must_survive_a_pause_unless_its_promise_excludes_pauses(mode
     assert climb(model, max_work=1, workers=1).outcome.value == outcome
     with pytest.raises(CounterexampleFound, match="pause") if outcome == "violated" else nullcontext():
         assert_holds(model)
+
+
+@pytest.mark.parametrize(
+    ("model", "command"),
+    [
+        (lease(), "the same search"),
+        (lease(assume(pauses=1)), "everyway check lease.py --pauses 1 -p late-write"),
+    ],
+    ids=["not mentioned", "stated"],
+)
+def test_the_test_of_a_fix_forces_no_pause_that_the_fix_may_exclude(model, command):
+    found = climb(model, max_work=1, workers=1)
+    assert recheck_commands(found, ["lease.py"], "the same search", math.inf) == (command,)
 
 
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
