@@ -13,12 +13,13 @@ from .races import find_race
 from .run import Run
 
 MAX_STEPS = 500
-"""Longer runs are not examined, because the work grows with the square of the length."""
+"""Longer runs are not examined, because the work grows with the square of the length. The exception are the faults of a
+timed run, which may need thousands of steps to outlast a timer."""
 
 
 def root_causes(run: Run) -> tuple[RootCause, ...]:
     """Return the tested causes of a violation in the order of their steps, at most one for each step."""
-    if not 0 < len(run.steps) <= MAX_STEPS:
+    if not run.steps or (len(run.steps) > MAX_STEPS and run.bounds is None):
         return ()
     first: dict[int, RootCause] = {}
     for cause in _tested_causes(run):
@@ -30,7 +31,7 @@ def _tested_causes(run: Run) -> list[RootCause]:
     faults = needed_faults(run)
     if run.bounds is not None:
         # The experiments on the order of steps ignore time bounds, which may force that order.
-        return faults or early_timeout(run)
+        return faults if faults or len(run.steps) > MAX_STEPS else early_timeout(run)
     if run.experiments.is_stuck and not run.experiments.is_trapped:
         # The goal may be reachable even from the loop, so reaching it in another order would show nothing.
         return faults

@@ -5,7 +5,6 @@ from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import RootCause, Trace
 from everyway.counterexamples.wording.modelled_network import split_notes
 from everyway.counterexamples.wording.sentences import capitalized, format_steps
-from everyway.support.duration import format_time
 
 lazy from .frame import Frame
 
@@ -114,7 +113,7 @@ def _named_promise(trace: Trace) -> str:
 def describe_period(trace: Trace) -> str:
     """Return how often the loop of a timed run repeats, such as " every 5 s"; empty if it takes no time."""
     period = None if trace.loop is None else trace.times[-1] - trace.times[trace.loop]
-    return f" every {format_time(period)}" if period else ""
+    return f" every {trace.time_format(period)}" if period else ""
 
 
 def describe_ending(trace: Trace) -> str:

@@ -36,7 +36,6 @@ from everyway.counterexamples.wording.metrics import (
 from everyway.counterexamples.wording.metrics import PAD as PAD
 from everyway.counterexamples.wording.modelled_network import without_network_node
 from everyway.counterexamples.wording.sentences import calm
-from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
 from .annotations import step_notes
@@ -634,10 +633,9 @@ def _partition_sides(trace: Trace, nodes: Sequence[str]) -> Iterator[PartitionSi
 
 def format_times(trace: Trace, hidden: Container[int] = ()) -> Iterator[str]:
     """Yield the time of each step; empty if it is unknown, or equal to that of a previous step that is shown."""
-    unit = fitting_unit(step.time for step in trace.steps if step.time is not None)
     before = None
     for step in trace.steps:
-        yield "" if step.time is None or step.time == before else format_time(step.time, unit)
+        yield "" if step.time is None or step.time == before else trace.time_format(step.time)
         before = None if step.number in hidden else step.time
 
 

@@ -4,7 +4,6 @@ from collections.abc import Container, Sequence
 from typing import NamedTuple
 
 from everyway.counterexamples.trace import Trace
-from everyway.support.duration import format_time
 
 BAR_WIDTHS = {"wait": 22, "near": 14}
 """The width in pixels of a bar of each colour. The widths differ so that overlapping bars stay visible."""
@@ -29,6 +28,6 @@ def time_rules(trace: Trace, times: Sequence[str], hidden: Container[int] = ()) 
     rules = {}
     for number, gap in gaps.items():
         is_long = gap >= LONG_GAP_FACTOR * shortest > 0
-        later = f" ({format_time(gap)} later)" if is_long else ""
+        later = f" ({trace.time_format(gap)} later)" if is_long else ""
         rules[number] = TimeRule(times[number - 1] + later, is_long)
     return rules

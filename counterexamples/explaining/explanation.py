@@ -137,7 +137,7 @@ def summarize_cause(trace: Trace) -> Iterator[tuple[str, list[str]]]:
     A design is meant to survive its faults. So a fault is only called needed, unless its effect is known.
     """
     causes, faults = trace.root_causes, [step.number for step in trace.steps if step.is_fault]
-    # Under time bounds most faults cannot be left out of a run, so the others may be needed too.
+    # A timed run may have more faults than are tested, so the others may be needed too.
     is_timed = any(step.time is not None for step in trace.steps)
     if any(not cause.is_fault or cause.effect for cause in causes):
         yield "caused by", [describe_cause(trace)]

@@ -70,6 +70,8 @@ def describe_needed_faults(trace: Trace) -> str:
     texts = [tested[step.number] for step in faults if step.number in tested]
     is_untestable = trace.is_stuck or any(step.time is not None for step in faults)
     are_many = len(texts) > _MAX_NAMED_FAULTS or len(set(texts)) < len(texts)
+    # The headline of a timed run has its time too, which leaves no room for the sides and the effects of an outage.
+    are_many |= any(step.time is not None and (step.sides or step.by_outage) for step in faults)
     if trace.lifelines and (are_many or (is_untestable and len(texts) < len(faults))):
         counts = Counter(kind for step in faults for kind in FAULTS.values() if kind.is_spent_by(step.action))
         texts = [counted(count, kind.singular, kind.plural) for kind, count in counts.items()]

@@ -20,7 +20,6 @@ from everyway.language.time.detectors import detector_of
 from everyway.language.time.timers import expiring_in
 from everyway.language.time.timing import AnyTimer
 from everyway.language.world import Timer, World
-from everyway.support.duration import format_time
 from everyway.support.errors import EverywayError
 
 from .idle_handlers import UNTIMED_DETECTOR, event_of, untimed_steps
@@ -46,8 +45,8 @@ class OvertakenSteps:
         for position, timer, due in ties[:MAX_CANDIDATES]:
             if self._keeps_promise(position, timer, due):
                 return (
-                    f"This run has a tie: {timer.handler} of {timer.node} is also due at {format_time(due)}, "
-                    "but another step comes first."
+                    f"This run has a tie: {timer.handler} of {timer.node} is also due at "
+                    f"{self._trace.time_format(due)}, but another step comes first."
                 )
         return ""
 
@@ -56,9 +55,10 @@ class OvertakenSteps:
         times = self._trace.times
         for detector, (first, last) in islice(self._detector_delays().items(), MAX_CANDIDATES):
             if self._keeps_promise(first, detector, times[first]):
+                silence = self._trace.time_format(times[last] - times[first])
                 return (
                     f"This run needs a slow detector: {detector.handler} of {detector.node} does not suspect "
-                    f"{detector.callee} for {format_time(times[last] - times[first])}. {UNTIMED_DETECTOR}"
+                    f"{detector.callee} for {silence}. {UNTIMED_DETECTOR}"
                 )
         return ""
 

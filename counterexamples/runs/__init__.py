@@ -7,5 +7,6 @@ collapses unrelated steps and ``equal_rounds.py``, and ``stopped.py`` selects th
 ``call_rows.py`` gives each call of a ``call_log.py`` one row, which ``row_writer.py`` words, and folds the
 ``leading_steps.py``.
 ``spans.py`` finds when each clock of a timed run starts and ends, and ``timer_notes.py`` explains its timeouts.
+``waiting_messages.py`` says which of its messages wait at their receivers.
 ``sample_runs.py`` draws complete runs for comparison.
 """

@@ -68,8 +68,14 @@ def dates_of(value: Any) -> tuple[str, ...]:
     return tuple(label_of(one) for one in found if label_of(one) != str(one))
 
 
+def name_of_deadline(deadline: Deadline) -> str:
+    """Return a deadline with its maker, e.g. "L's deadline lease", and with its reader if that is another node."""
+    has_reader = deadline.reader not in ("", deadline.maker)
+    return f"{deadline.maker}'s deadline {deadline.name}" + (f" for {deadline.reader}" if has_reader else "")
+
+
 def with_labels(action: Action) -> Action:
-    """Return a copy of an action for display, in which each message and deadline is replaced by its label."""
+    """Return a copy of an action for display, in which each message is replaced by its label."""
 
     def labelled(envelope: Envelope) -> Envelope:
         return evolve(envelope, message=message_label(envelope.message))
@@ -80,7 +86,6 @@ def with_labels(action: Action) -> Action:
         sent=tuple(map(labelled, action.sent)),
         unsent=tuple(map(labelled, action.unsent)),
         held=tuple(map(labelled, action.held)),
-        deadline=action.deadline and format_value(action.deadline),
     )
 
 
