@@ -3,7 +3,7 @@
 import pytest
 from attrs import frozen
 from testkit.terminal_text import to_text
-from testkit.timed_designs import model_of
+from testkit.timed_designs import Payment, model_of
 
 from everyway import (
     LATER,
@@ -141,6 +141,11 @@ def test_a_fault_without_which_the_timer_fires_too_is_not_marked():
     times = [0, 0, *(step.time for step in kept)]
     longer = replayed(system, report.verdicts[0].property, run, timing=report.check.timing, times=times)
     assert causes_of(longer) == ["the crash of worker, which lets evict of master fire"]
+
+
+def test_a_crash_is_named_with_the_long_timer_that_it_outlasts():
+    trace = trace_of(Payment(), "charged once", crashes="1:client", restarts=1)
+    assert causes_of(trace) == ["the crash of client, during which forget_key of provider fires"]
 
 
 class Acquire(Message): ...
