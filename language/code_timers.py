@@ -71,13 +71,17 @@ class TimerUpdate:
         return self.trigger not in (None, ANY_TIME) and self.wait is not Wait.IGNORED
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, TimerUpdate) and repr(self) == repr(other)  # index 1 is not 1.0 seconds
+        return (
+            isinstance(other, TimerUpdate)
+            and (self.running, self.trigger, self.wait) == (other.running, other.trigger, other.wait)
+            and list(map(type, self.running)) == list(map(type, other.running))  # index 1 is not 1.0 seconds
+        )
 
     def __hash__(self) -> int:
         return hash((self.running, self.trigger, self.wait))
 
 
-@frozen
+@frozen(cache_hash=True)
 class Timer:
     """A running timer."""
 
@@ -104,12 +108,8 @@ class Clock:
 
     def matrix(self) -> tuple[list[Timer], Bounds]:
         """Return the timers, and their bounds as a matrix whose row and column 0 are the present."""
-        timers = sorted({one for one, _, _ in self.bounds if one}, key=lambda one: (one.node, one.index))
-        places = {timer: place for place, timer in enumerate([None, *timers])}
-        bounds: Bounds = [[0] * len(places) for _ in places]
-        for one, other, most in self.bounds:
-            bounds[places[one]][places[other]] = most
-        return timers, bounds
+        timers, bounds = _shared_matrix(self)
+        return list(timers), [list(row) for row in bounds]
 
     def __str__(self) -> str:
         timers, bounds = self.matrix()
@@ -118,6 +118,16 @@ class Clock:
             f"{timer.node} {' to '.join(f'{ticks / TICKS_PER_SECOND:g}' for ticks in left)} s"
             for timer, left in zip(timers, ranges, strict=True)
         )
+
+
+@lru_cache(maxsize=1 << 12)
+def _shared_matrix(clock: Clock) -> tuple[list[Timer], Bounds]:
+    timers = sorted({one for one, _, _ in clock.bounds if one}, key=lambda one: (one.node, one.index))
+    places = {timer: place for place, timer in enumerate([None, *timers])}
+    bounds: Bounds = [[0] * len(places) for _ in places]
+    for one, other, most in clock.bounds:
+        bounds[places[one]][places[other]] = most
+    return timers, bounds
 
 
 @lru_cache(maxsize=1 << 14)
@@ -186,5 +196,9 @@ def _age(timers: list[Timer], bounds: Bounds, fired: int) -> list[Timer]:
 
 def _tighten(bounds: Bounds) -> None:
     """Put the bounds in canonical form (Floyd-Warshall), so that equal zones compare equal."""
-    for via, i, j in product(range(len(bounds)), repeat=3):
-        bounds[i][j] = min(bounds[i][j], bounds[i][via] + bounds[via][j])
+    for via, from_via in enumerate(bounds):
+        for row in bounds:
+            to_via = row[via]
+            for column, rest in enumerate(from_via):
+                if to_via + rest < row[column]:
+                    row[column] = to_via + rest

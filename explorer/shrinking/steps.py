@@ -1,15 +1,17 @@
 """Deletes steps and faults from a counterexample, by delta debugging (Zeller & Hildebrandt, 2002)."""
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations, groupby
 
 from attrs import evolve
 
+from everyway.explorer.control import prices
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action, is_fault
 from everyway.language.semantics.runs import has_overdue_timeout, ignored_fields, trigger_of
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, runs_code
 
 from .replayer import Replayer
 
@@ -20,6 +22,8 @@ MAX_REPETITIONS = 7
 MAX_FRUITLESS_STEPS = 100_000
 """Shrinking ends once the runs that were tested since the last success have this many steps in all. Deleting each step
 of a run takes quadratic time, and a run that has to count to a thousand loses none."""
+MAX_WORK_WITH_CODE = 1.5
+"""With production code, whose steps are slow and whose runs are long, shrinking ends after this much work."""
 
 _Edit = tuple[int, Sequence[Visit]]
 """How many states of a path are kept, and the steps that follow them."""
@@ -35,7 +39,8 @@ def shrink_path(
 ) -> Path:
     """Return a counterexample from which no step can be deleted, and no fault removed, without losing the violation.
 
-    In a run of hundreds of steps, not every deletion may be tried; see ``MAX_FRUITLESS_STEPS``.
+    In a run of hundreds of steps, not every deletion may be tried; see ``MAX_FRUITLESS_STEPS``. The same holds for
+    production code; see ``MAX_WORK_WITH_CODE``.
 
     Args:
         system: a system, a model with shared variables, or a plain transition system.
@@ -50,11 +55,15 @@ def shrink_path(
         )
     replayer = Replayer(system, prop, system, path)
     fruitless_steps = 0
+    max_steps = (
+        MAX_WORK_WITH_CODE / (prices.CODE_FACTOR * prices.SHRINKING_STEP) if runs_code(system) else math.inf
+    )
 
     def improve(edits: Iterator[_Edit]) -> bool:
         nonlocal path, fruitless_steps
         for kept, steps in edits:
-            if fruitless_steps > MAX_FRUITLESS_STEPS or should_stop():
+            is_out_of_work = replayer.work + replayer.test.expansions > max_steps
+            if is_out_of_work or fruitless_steps > MAX_FRUITLESS_STEPS or should_stop():
                 break
             smaller = replayer.replay(path[:kept], steps, len(path))
             if smaller is not None and _size(smaller) < _size(path):

@@ -2,12 +2,14 @@
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import Any
 
 from everyway.explorer.verdict import Visit
-from everyway.invariants.machinery.fair_runs import closes_loop, lasso_satisfies, unfairness
+from everyway.invariants.machinery.fair_runs import Enabled, Letter, closes_loop, lasso_satisfies, unfairness
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import unless_at_a_bound
+from everyway.invariants.machinery.temporal import Formula
 from everyway.language.action import is_fault, is_repair
 from everyway.language.boundary import boundary_of
 from everyway.language.fairness import fairness_classes
@@ -70,8 +72,19 @@ class ViolationTest:
         self._boundary = boundary_of(system)
         self._by_state: dict[Any, bool] = {}
         self._goes_on: dict[Any, bool] = {}
+        self._letters: dict[Any, Letter] = {}
+        self._enabled: dict[Any, Enabled] = {}
         self._trapped: set[Any] = set()
         self._expansions_left = MAX_TRAP_STATES
+
+    @cached_property
+    def _formula(self) -> Formula:
+        return unless_at_a_bound(self._property.formula, self._system)
+
+    @property
+    def expansions(self) -> int:
+        """How many states it has expanded."""
+        return len(self._goes_on) + len(self._enabled) + MAX_TRAP_STATES - self._expansions_left
 
     def is_within_boundary(self, state: Any) -> bool:
         """Return whether a search may take steps from a state."""
@@ -107,8 +120,8 @@ class ViolationTest:
         for loop in reversed(starts):
             if (
                 closes_loop(system, self._property, run, loop)
-                and not lasso_satisfies(unless_at_a_bound(self._property.formula, system), run, loop)
-                and not unfairness(system, run, loop, fairness_classes(system))
+                and not lasso_satisfies(self._formula, run, loop, self._letters)
+                and not unfairness(system, run, loop, fairness_classes(system), self._enabled)
                 and starved_timer(system, run[loop + 1 :]) is None
             ):
                 return loop

@@ -20,6 +20,10 @@ from .temporal import Atom, Both, Either, Formula, Release, Until, truth
 ClassOf = Callable[[Any], FairnessClass | None]
 """Returns the fairness class of an action; see ``fairness_classes``."""
 Run = Sequence[tuple[Any, Any]]
+Enabled = dict[Any, FairnessClass]
+"""The fairness classes that are enabled in a state, by their keys."""
+Letter = frozenset[Property]
+"""The atoms that are true in a state."""
 
 
 def properties_to_evaluate(properties: Iterable[Property]) -> list[Property]:
@@ -59,21 +63,22 @@ def closes_loop(system: TransitionSystem, prop: Property, run: Run, loop: int) -
     return not messages_read(system, properties_to_evaluate([prop]), worlds).include(classes)
 
 
-def lasso_satisfies(formula: Formula, run: Run, loop: int) -> bool:
+def lasso_satisfies(formula: Formula, run: Run, loop: int, known: dict[Any, Letter] | None = None) -> bool:
     """Return whether a lasso satisfies a formula.
 
     Args:
         formula: the formula.
         run: the run.
         loop: the position where the loop begins; that of the last state if the run ends there.
+        known: a cache of the letter of each state, for several calls with this formula.
     """
-    return truth(formula, _letters(formula, [state for _, state in run], loop), loop)[0]
+    return truth(formula, _letters(formula, [state for _, state in run], loop, known), loop)[0]
 
 
 def violating_ends(formula: Formula, states: Sequence[Any]) -> Iterator[int]:
     """Yield each position at which a run through these states violates a formula, if it ends there."""
     # Formulas have no "next" operator, so repeating a letter changes nothing.
-    without_repeats: list[frozenset[Property]] = []
+    without_repeats: list[Letter] = []
     is_satisfied = True
     for position, letter in enumerate(_letters(formula, states, len(states) - 1)):
         if not without_repeats or letter != without_repeats[-1]:
@@ -83,12 +88,18 @@ def violating_ends(formula: Formula, states: Sequence[Any]) -> Iterator[int]:
             yield position
 
 
-def _letters(formula: Formula, states: Sequence[Any], loop: int) -> list[frozenset[Property]]:
+def _letters(
+    formula: Formula, states: Sequence[Any], loop: int, known: dict[Any, Letter] | None = None
+) -> list[Letter]:
     """Return the atoms that are true at each position of a lasso."""
     atoms = list(dict.fromkeys(formula.atoms()))
     # The last state repeats the first one of the loop, unless the run ends there.
     states = states[:-1] if loop < len(states) - 1 else states
-    return [frozenset(atom for atom in atoms if atom.judge(state) is None) for state in states]
+    known = {} if known is None else known
+    for state in states:
+        if state not in known:
+            known[state] = frozenset(atom for atom in atoms if atom.judge(state) is None)
+    return [known[state] for state in states]
 
 
 def deciding_atoms(formula: Formula, states: Sequence[Any], loop: int) -> list[tuple[Property, int]]:
@@ -117,7 +128,9 @@ def deciding_atoms(formula: Formula, states: Sequence[Any], loop: int) -> list[t
     return explain(formula, 0)
 
 
-def unfairness(system: TransitionSystem, run: Run, loop: int, class_of: ClassOf) -> str:
+def unfairness(
+    system: TransitionSystem, run: Run, loop: int, class_of: ClassOf, known: dict[Any, Enabled] | None = None
+) -> str:
     """Return why a lasso is unfair; empty if it is fair.
 
     Args:
@@ -125,6 +138,7 @@ def unfairness(system: TransitionSystem, run: Run, loop: int, class_of: ClassOf)
         run: the run.
         loop: the position where the loop begins; that of the last state if the run ends there.
         class_of: returns the fairness class of an action.
+        known: a cache of the enabled classes of each state, for several calls with this system.
     """
     around = run[loop:]
     if len(around) == 1:
@@ -137,7 +151,11 @@ def unfairness(system: TransitionSystem, run: Run, loop: int, class_of: ClassOf)
     ):
         return "its loop has a fault, but faults eventually stop"
     taken = {kind.key for action, _ in around[1:] if (kind := class_of(action)) is not None}
-    enabled = [{kind.key: kind for kind in _enabled(system, state, class_of)} for _, state in around[1:]]
+    known = {} if known is None else known
+    for _, state in around[1:]:
+        if state not in known:
+            known[state] = {kind.key: kind for kind in _enabled(system, state, class_of)}
+    enabled = [known[state] for _, state in around[1:]]
     kinds = {key: kind for here in enabled for key, kind in here.items()}
     for key, fair in kinds.items():
         times = sum(key in here for here in enabled)

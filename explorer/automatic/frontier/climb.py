@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from everyway.explorer.conclusion.obligations import Obligation
 from everyway.explorer.control.memory import reduced_gc
+from everyway.explorer.control.prices import price_factor
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.inspection import monitoring
 from everyway.language import Faults, Model
@@ -113,7 +114,7 @@ class Climb:
     ) -> None:
         self.evidence = Evidence(model, template, faults, axes)
         self.history = History(self.evidence)
-        self.limits = ClimbLimits(within, work)
+        self.limits = ClimbLimits(within, work, price_factor(self.evidence.check.system))
         self.budget = self.limits.budget
         self.plan = Plan(
             PlanState(self.evidence, self.history, self.budget, goals, novelty_seed, is_quick=is_quick)

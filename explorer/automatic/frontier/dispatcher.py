@@ -16,6 +16,7 @@ from everyway.explorer.executors.pool import Job, Workers
 from .agenda import Agenda
 from .checks.result import CheckResult
 from .checks.tasks import ABORT_AFTER_SECONDS, Task, TaskFailure, run
+from .checks.work import WORK_AFTER_BUG, CodeLimit
 from .ending import ClimbLimits
 from .planning.plan import Plan
 from .planning.requests import SAMPLE_WORK, Request
@@ -83,7 +84,7 @@ class Dispatcher:
         """Submit waiting requests, as far as the queue and the budget allow."""
         while len(self._running) < QUEUE_DEPTH and (queue := self._agenda.urgent or self._agenda.waiting):
             work_left = math.inf if self._agenda.urgent else self._limits.budget.left - self._reserved_work
-            if queue[0].work > work_left and self._running:
+            if queue[0].work + self._expected_code_work > work_left and self._running:
                 return  # they may use less than their limits
             self._submit(queue.popleft(), work_left)
 
@@ -98,7 +99,12 @@ class Dispatcher:
         checks = [check for check in self._running if not check.is_recalled]
         if self._limits.is_finishing and self._state.evidence.time_mode.is_timed:
             return sum(check.job.task.max_work for check in checks)  # most samples of zones reach their limit
-        return sum(check.request.work for check in checks)
+        return sum(check.request.work + self._expected_code_work for check in checks)
+
+    @property
+    def _expected_code_work(self) -> float:
+        """What production code adds to the work of a check, on average so far."""
+        return self._limits.budget.code_work / max(1, self._state.evidence.checks)
 
     def _submit(self, request: Request, work_left: float, max_work: float = math.inf) -> None:
         """Start a check, unless it is unnecessary or there is no work left for it."""
@@ -110,14 +116,23 @@ class Dispatcher:
                 self._state.novelty.discard(request.attempt.bounds)
             return
         self._state.history.started.add(request)
+        least_work = (request.work if request.is_sample else SAMPLE_WORK) + self._expected_code_work
         if self.journal is not None and (stored := self.journal.take(request, task.skipped)) is not None:
             self._running.append(_Running(request, Job.done(task, stored), is_recalled=True))
-        elif work_left < (request.work if request.is_sample else SAMPLE_WORK) and not self._must_run:
+        elif work_left < least_work and not self._must_run:
             self._limits.has_skipped_checks = True
         else:
             usual = task.max_work if request.is_sample else min(request.work, work_left)
-            task = evolve(task, max_work=min(usual, max_work))
+            code_limit = self._code_limit(request, work_left)
+            if request.is_continued and self._limits.budget.price_factor > 1:
+                usual = code_limit.max_work  # a search without ``max_work`` tests no limit on work
+            task = evolve(task, max_work=min(usual, max_work), code_limit=code_limit)
             self._running.append(_Running(request, self._workers.submit(task), is_recalled=False))
+
+    def _code_limit(self, request: Request, work_left: float) -> CodeLimit:
+        parameters = self._state.space.parameters_of(request.config)
+        known_states = self._limits.budget.known_code_states(parameters, request.config)
+        return CodeLimit(max(work_left, SAMPLE_WORK), known_states)
 
     @property
     def _must_run(self) -> bool:
@@ -166,13 +181,15 @@ class Dispatcher:
         self._agenda.add_result(request, result)
 
     def _charge(self, request: Request, result: CheckResult, *, is_recalled: bool) -> None:
-        work = self._limits.budget.charge(result.effort, self._state.space.parameters_of(request.config))
+        budget, config = self._limits.budget, request.config
+        spent_before = budget.spent
+        work = budget.charge(result.effort, self._state.space.parameters_of(config), config)
         if request.bound and result.is_complete:
             # What exceeds its limit went into the waits beyond the bound.
             self._state.add_side_work(max(0.0, work - request.work))
-        self._limits.budget.cpu_seconds += result.cpu_seconds
+        budget.cpu_seconds += result.cpu_seconds
         if is_recalled:  # a resumed search has its whole budget for new checks
-            self._limits.budget.total += work + result.effort.overhead
+            budget.total += budget.spent - spent_before
 
     def take_last_results(self) -> None:
         """At the deadline, wait for the checks that have started. They end then too, and may have found a violation."""
@@ -183,8 +200,9 @@ class Dispatcher:
     # Cancelling checks.
 
     def postpone_long_checks(self) -> None:
-        """Return the running checks to the agenda unless all are samples."""
-        if not all(check.request.is_sample for check in self._running):
+        """Return the running checks to the agenda, unless all are samples and need little work for production code."""
+        has_slow_samples = len(self._running) * self._expected_code_work > WORK_AFTER_BUG
+        if has_slow_samples or not all(check.request.is_sample for check in self._running):
             cancelled = [check.request for check in self._running]
             self._state.history.started.difference_update(cancelled)
             self._agenda.waiting.extendleft(reversed(cancelled))

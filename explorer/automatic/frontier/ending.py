@@ -19,11 +19,12 @@ class ClimbLimits:
     Args:
         within: the wall-clock limit in seconds. If it is infinite, a finite ``work`` implies ``SafetyLimits``.
         work: the work budget.
+        price_factor: see ``WorkBudget``.
     """
 
-    def __init__(self, within: float, work: float) -> None:
+    def __init__(self, within: float, work: float, price_factor: float = 1.0) -> None:
         self.within = within
-        self.budget = WorkBudget(work)
+        self.budget = WorkBudget(work, price_factor)
         self.deadline = math.inf
         """When ``within`` ends, by ``time.monotonic()``."""
         self.stopped_by: set[str] = set()
@@ -74,7 +75,8 @@ class ClimbLimits:
     def finish_soon(self, more_work: float = 0.0) -> None:
         """Reduce the budget, because a bug has been found. ``more_work`` is left besides the usual amount."""
         self.is_finishing = True
-        self.budget.total = min(self.budget.total, self.budget.spent + WORK_AFTER_BUG + more_work)
+        further_work = self.budget.price_factor * (WORK_AFTER_BUG + more_work)
+        self.budget.total = min(self.budget.total, self.budget.spent + further_work)
 
     def record(self, result: CheckResult) -> None:
         """Note the limit that has ended a check, if one has."""

@@ -388,6 +388,8 @@ class Frontier:
     """The lowest bound that may give a pass where the states grow without end, even if no pass rests on it."""
     repair_work: float = field(default=0.0, kw_only=True)
     """The work of the searches with fair restarts and heals, which is not part of ``work``."""
+    code_work: float = field(default=0.0, kw_only=True)
+    """The part of ``work`` that went into new steps of production code."""
     has_mixed_faults: bool = field(default=False, kw_only=True)
     """Whether some search, complete or not, has combined several kinds of faults."""
     skipped_faults: tuple[str, ...] = field(default=(), kw_only=True)

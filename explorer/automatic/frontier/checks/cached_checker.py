@@ -50,7 +50,7 @@ from everyway.language.transition_system import TransitionSystem, with_bound
 from .coverage import with_budgets
 from .result import AttemptResult, CheckResult
 from .shared_tables import SharedTableEngine, SharedTableSearch, initial_states
-from .work import Effort
+from .work import NO_CODE_LIMIT, CodeLimit, Effort
 
 UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
@@ -98,6 +98,7 @@ class CachedChecker:
         samples_predicates: bool = True,
         max_work: float = math.inf,
         known_moves: int = 0,
+        code_limit: CodeLimit = NO_CODE_LIMIT,
         known_parts: KnownParts | None = None,
         finds_growth: bool = True,
         searches_waits: bool = True,
@@ -118,6 +119,7 @@ class CachedChecker:
                 that is unfinished and finds no violation leaves that to a later one.
             max_work: the work after which the search stops.
             known_moves: how many moves count as cached in that.
+            code_limit: a further limit, if the model runs production code.
             known_parts: unless this is None, the search ends if a part of the state seems to grow without end.
             finds_growth: whether a search that runs out of work names the part that has grown.
             searches_waits: see ``Allowance``.
@@ -141,7 +143,14 @@ class CachedChecker:
         decision = decide(
             check,
             SharedTableEngine(
-                self._system, faults, self._worker, width, known_moves, counts_evaluations, known_parts
+                self._system,
+                faults,
+                self._worker,
+                width,
+                known_moves,
+                counts_evaluations,
+                known_parts,
+                code_limit,
             ),
             allowance,
             audit_extent=self._audit_extent(tested, samples_predicates=samples_predicates),

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from attrs import evolve, frozen
 
+from everyway.explorer.automatic.code_states import CodeStates
 from everyway.explorer.automatic.link_work import LinkWork
 from everyway.explorer.check import Check
 from everyway.explorer.control import prices
@@ -30,9 +31,9 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System
 from everyway.language.handler import Occasion
 from everyway.language.shared import Shared
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, initial_nodes
 
-from .work import WORK_AFTER_BUG, Effort, work_of
+from .work import NO_CODE_LIMIT, WORK_AFTER_BUG, CodeLimit, Effort, work_of, work_of_code
 
 WORK_FACTOR_AFTER_VIOLATION = 2
 """A check with a work limit stops at this multiple of the work up to its first violation, so that this is reported."""
@@ -52,6 +53,7 @@ class SharedTableSearch(TableSearch):
     final_effort = Effort()
     """The counts after the verdicts. They exclude the audit, whose size depends on earlier checks."""
     max_work, known_moves, counts_evaluations = math.inf, 0, False
+    code_limit = NO_CODE_LIMIT
     probe_work = math.inf
     """The work after which the search next looks for growth."""
     known_parts = KnownParts()
@@ -75,6 +77,13 @@ class SharedTableSearch(TableSearch):
         self._link_work = LinkWork(
             self.model, self.tables.channels, read_rows, is_symmetric=self.symmetry is not None
         )
+        nodes = initial_nodes(self.system)
+        code_parts = [
+            self.tables.nodes[position]
+            for position, name in enumerate(self.tables.names)
+            if name in nodes and nodes[name]._runs()
+        ]
+        self._code_states = CodeStates(self.model, code_parts, read_rows)
 
     @property
     def _priced_levels(self) -> int:
@@ -97,6 +106,7 @@ class SharedTableSearch(TableSearch):
             is_symmetric=self.symmetry is not None,
             evaluations=self.worker.property_tables.evaluations if self.counts_evaluations else 0,
             extra_work=self.extra_work + waiting_work + link_work + self.statistics.repeated_work,
+            code_states=self._code_states.up_to(self.store.count),
         )
 
     @cached_property
@@ -106,17 +116,28 @@ class SharedTableSearch(TableSearch):
         return prices.CHECK_WAIT_TRANSITION if is_bounded and system.has_handlers(Occasion.TIMEOUT) else 0.0
 
     def _must_stop(self, frontier: int = 0) -> bool:
-        is_limited = self.max_work < math.inf and not self.stopped_by and self.order.passed < self.store.count
-        if is_limited:
-            work = work_of(self._effort_with_large_states(), self.known_moves)
+        is_running = not self.stopped_by and self.order.passed < self.store.count
+        if is_running and self.max_work < math.inf:
+            effort = self._effort_with_large_states()
+            work = work_of(effort, self.known_moves)
             if self._has_counterexample():
                 self.max_work = min(self.max_work, WORK_FACTOR_AFTER_VIOLATION * max(work, WORK_AFTER_BUG))
             if work >= self.probe_work:
                 self.probe_work = PROBE_FACTOR * work
                 self._probe_growth()
+            if effort.code_states and self._exceeds_code_limit(work, effort.code_states):
+                self.max_work, self.stopped_by = min(self.max_work, work), StopReason.MAX_STATES
             if work > self.max_work or self.endless is not None:
                 self.stopped_by = StopReason.MAX_STATES
         return super()._must_stop(frontier)
+
+    def _exceeds_code_limit(self, work: float, code_states: int) -> bool:
+        """Return whether the search must stop for ``code_limit``. A violation lowers that, as it does ``max_work``."""
+        limit = self.code_limit
+        work += work_of_code(code_states - limit.known_states)
+        if self._has_counterexample():
+            self.code_limit = evolve(limit, max_work=min(limit.max_work, work + WORK_AFTER_BUG))
+        return work > limit.max_work
 
     def _effort_with_large_states(self) -> Effort:
         """Add the work that the latest calls of the model take for the size of the newest state; return the effort."""
@@ -229,12 +250,12 @@ class _DeadMessageSearch(SharedTableSearch, DeadMessageSearch):
     """The same without dead messages."""
 
     def _search(self) -> None:
-        self._allowed_work = self.max_work
+        self._first_limits = self.max_work, self.code_limit
         super()._search()
 
     def _start_over(self) -> None:
         super()._start_over()
-        self.max_work = self._allowed_work  # a violation has lowered it, but must now be found again
+        self.max_work, self.code_limit = self._first_limits  # a violation has lowered them, but is lost
 
     @property
     def lacks_dead_messages(self) -> bool:
@@ -257,6 +278,7 @@ class SharedTableEngine(SearchEngine[SharedTableSearch]):
     known_moves: int
     counts_evaluations: bool
     known_parts: KnownParts | None = None
+    code_limit: CodeLimit = NO_CODE_LIMIT
 
     def search(self, check: Check, allowance: Allowance) -> SharedTableSearch:
         """Search until every property is decided. Raises ``NotSymmetricError``."""
@@ -283,6 +305,7 @@ class SharedTableEngine(SearchEngine[SharedTableSearch]):
             known=None if symmetry else known,  # symmetry is verified while the tables are filled
         )
         search.max_work, search.known_moves = allowance.max_work, self.known_moves
+        search.code_limit = self.code_limit
         search.pile_up_watch = allowance.pile_up_watch
         search.counts_evaluations = self.counts_evaluations
         if self.known_parts is not None:

@@ -43,6 +43,7 @@ from .cached_checker import CachedChecker
 from .engine_checks import check_by_method
 from .handler_errors import with_handler_promise
 from .result import CheckResult
+from .work import NO_CODE_LIMIT, CodeLimit
 
 MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""
@@ -144,6 +145,7 @@ class Task:
     """The work limit of a complete check."""
     known_moves: int = field(default=0, kw_only=True)
     """How many moves count as cached in that."""
+    code_limit: CodeLimit = field(default=NO_CODE_LIMIT, kw_only=True)
     samples_predicates: bool = field(default=True, kw_only=True)
     """Whether the predicates are tested for purity."""
     counts_evaluations: bool = field(default=False, kw_only=True)
@@ -287,6 +289,7 @@ def _run_search(checker: CachedChecker, task: Task, on_progress: ProgressCallbac
             samples_predicates=task.samples_predicates,
             max_work=task.max_work,
             known_moves=task.known_moves,
+            code_limit=task.code_limit,
             known_parts=task.known_parts,
             finds_growth=task.finds_growth,
             searches_waits=task.searches_waits,

@@ -5,10 +5,12 @@ Work is computed from the counts of each check, never from a clock or from the c
 """
 
 import math
+from collections import Counter
 from collections.abc import Hashable
 
 from attrs import define, evolve, field, frozen
 
+from everyway.explorer.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.control import prices
 
 DEFAULT_WORK = 100.0
@@ -54,6 +56,8 @@ class Effort:
     observer_values: int = 0
     """The number of distinct values of the observers in the states, beyond the free ones.
     They are counted after the search, and so reduce only the work that is left for later checks."""
+    code_states: int = 0
+    """The number of distinct local states of the nodes that run production code."""
 
     def with_extra_work(self, work: float) -> Effort:
         """Return the counts with more ``extra_work``."""
@@ -76,43 +80,67 @@ def work_of(effort: Effort, known_moves: int = 0) -> float:
     )
 
 
+def work_of_code(new_states: int) -> float:
+    """Return the work of some new local states of production code, before ``WorkBudget.price_factor`` is applied."""
+    return max(0, new_states) * prices.CODE_STATE / prices.CODE_FACTOR
+
+
 @define
 class WorkBudget:
-    """The work that a search may do, and the work that it has done."""
+    """The work that a search may do, and the work that it has done.
+
+    ``total`` and ``spent`` include the prices of production code. All other amounts, like the limits of the plan, are
+    at the usual prices. So slow code shortens the plan, but is not mistaken for a large state space.
+    """
 
     total: float = math.inf
+    price_factor: float = 1.0
+    """``prices.CODE_FACTOR`` if the model runs production code."""
     used: float = 0.0
     """The work of the searches, by which the plan judges the size of the model."""
     overhead: float = 0.0
     """The further work of audits, of probes that end no search, and of waits under time bounds."""
+    code_work: float = 0.0
+    """The work of the new local states of production code."""
     cpu_seconds: float = 0.0
     """The measured CPU time of the checks. It is used only for the safety limit."""
     _moves: dict[Hashable, int] = field(factory=dict, init=False)
     """The largest number of moves in one check, for each combination of parameters."""
     _observer_values: dict[Hashable, int] = field(factory=dict, init=False)
     """The largest ``Effort.observer_values``, for each combination of parameters. So many count as cached."""
+    _new_code_states: Counter[tuple[Hashable, Configuration]] = field(factory=Counter, init=False)
+    """The local states of production code that each configuration has added to those of the smaller ones."""
 
     @property
     def spent(self) -> float:
         """All the work that was done."""
-        return self.used + self.overhead
+        return self.price_factor * (self.used + self.overhead + self.code_work)
 
     @property
     def left(self) -> float:
-        """The work that may still be done."""
-        return self.total - self.spent
+        """The work that may still be done, at the usual prices."""
+        return (self.total - self.spent) / self.price_factor
 
     def known_moves(self, parameters: Hashable) -> int:
         """Return how many moves count as cached for some parameters."""
         return self._moves.get(parameters, 0)
 
+    def known_code_states(self, parameters: Hashable, config: Configuration) -> int:
+        """Return how many local states of production code count as cached. Each fault leads to states of its own."""
+        return sum(
+            count
+            for (other_parameters, other), count in self._new_code_states.items()
+            if other_parameters == parameters and is_below(other, config)
+        )
+
     def share_moves(self, other: WorkBudget) -> None:
         """Count as cached what another search of the same tables has computed."""
         self._moves |= other._moves
         self._observer_values |= other._observer_values
+        self._new_code_states |= other._new_code_states
 
-    def charge(self, effort: Effort, parameters: Hashable) -> float:
-        """Add the work of a check with some parameters, and return it."""
+    def charge(self, effort: Effort, parameters: Hashable, config: Configuration = ()) -> float:
+        """Add the work of a check of a configuration with some parameters; return the part that counts as ``used``."""
         building = 0.0 if parameters in self._moves else prices.CHECK_MODEL
         work = building + work_of(effort, self.known_moves(parameters))
         work += prices.CHECK_PURITY_CASE * effort.purity_cases
@@ -120,6 +148,9 @@ class WorkBudget:
         self._moves[parameters] = max(effort.moves * (not effort.is_symmetric), self.known_moves(parameters))
         self.used += work
         self.overhead += effort.overhead
+        if (new := effort.code_states - self.known_code_states(parameters, config)) > 0:
+            self._new_code_states[parameters, config] += new
+            self.code_work += work_of_code(new)
         return work
 
     def _new_observer_values(self, effort: Effort, parameters: Hashable) -> int:
@@ -128,6 +159,18 @@ class WorkBudget:
         known = self._observer_values.get(parameters, 0)
         self._observer_values[parameters] = max(known, effort.observer_values)
         return max(0, effort.observer_values - known)
+
+
+@frozen
+class CodeLimit:
+    """The limit of one check on its work together with ``work_of_code``, which its other limits leave out."""
+
+    max_work: float = math.inf
+    known_states: int = 0
+    """How many local states count as cached."""
+
+
+NO_CODE_LIMIT = CodeLimit()
 
 
 @frozen

@@ -162,9 +162,12 @@ class PlanState:
         self.side_work += work
 
     def for_slices(self, slices: float, batches: Batches) -> Batches:
-        """Yield batches until they have taken some slices of work."""
-        end = self.budget.used + slices * self.slice
-        yield from itertools.takewhile(lambda _: self.budget.used < end, batches)
+        """Yield batches until they have taken some slices of work, or the largest slices at the prices of code."""
+        budget = self.budget
+        end, priced_end = budget.used + slices * self.slice, math.inf
+        if budget.price_factor > 1:
+            priced_end = budget.spent + slices * self.scale * MAX_SLICE_WORK
+        yield from itertools.takewhile(lambda _: budget.used < end and budget.spent < priced_end, batches)
 
     def as_side_work(self, batches: Iterable[list[Request]]) -> Batches:
         """Yield batches whose work says nothing about the size of the model."""

@@ -187,6 +187,7 @@ def _merged(climb: Climb, max_faults: Faults | None) -> Frontier:
         smallest_bound=evidence.bounding.bound(FIRST_RISES),
         skipped_faults=skipped_faults(evidence),
         has_tried_cut=any("cuts" in one.climb.evidence.coverage.struck for one in climb.further if one.cells),
+        code_work=climb.budget.price_factor * climb.budget.code_work,
         is_quick=climb.plan.state.is_quick,
         repair_work=sum(
             one.climb.budget.spent for one in climb.further if one.obligation is Obligation.FAIR_REPAIRS

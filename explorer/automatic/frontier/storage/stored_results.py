@@ -13,7 +13,15 @@ from everyway.explorer.growth.parts import GrowingPart, Growth
 from everyway.explorer.verdict import EarlyHeal, Outcome, Unconfirmed, UndecidedBy, Verdict, Waits, WorstCase
 from everyway.language.semantics.bound import Bound
 
-_OMITTED_FIELDS = ("verdicts", "inputs", "stuck_call", "cpu_seconds", "difference", "obstacles")
+_OMITTED_FIELDS = (
+    "verdicts",
+    "inputs",
+    "stuck_call",
+    "cpu_seconds",
+    "difference",
+    "obstacles",
+    "code_states",
+)
 
 
 def is_storable(result: CheckResult) -> bool:
