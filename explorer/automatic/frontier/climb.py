@@ -17,10 +17,17 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.inspection import monitoring
 from everyway.language import Faults, Model
 from everyway.language.semantics.time_mode import TimeMode
+from everyway.language.transition_system import runs_code
 
 from .agenda import Agenda
 from .checks.tasks import CheckTemplate
-from .checks.work import MAX_TIMED_WORK_AFTER_BUG, QUICK_BUG_WORK, TIMED_WORK_AFTER_BUG
+from .checks.work import (
+    DEFAULT_WORK,
+    MAX_TIMED_WORK_AFTER_BUG,
+    QUICK_BUG_WORK,
+    QUICK_WORK_WITH_CODE,
+    TIMED_WORK_AFTER_BUG,
+)
 from .dispatcher import Dispatcher
 from .ending import ClimbLimits
 from .frontier import Ending
@@ -114,7 +121,10 @@ class Climb:
     ) -> None:
         self.evidence = Evidence(model, template, faults, axes)
         self.history = History(self.evidence)
-        self.limits = ClimbLimits(within, work, price_factor(self.evidence.check.system))
+        system = self.evidence.check.system
+        if is_quick and work == DEFAULT_WORK and runs_code(system):
+            work = QUICK_WORK_WITH_CODE
+        self.limits = ClimbLimits(within, work, price_factor(system))
         self.budget = self.limits.budget
         self.plan = Plan(
             PlanState(self.evidence, self.history, self.budget, goals, novelty_seed, is_quick=is_quick)

@@ -15,6 +15,8 @@ from everyway.explorer.control import prices
 
 DEFAULT_WORK = 100.0
 """The budget of ``everyway check`` without ``--within``. Only the plan of a large model needs all of it."""
+QUICK_WORK_WITH_CODE = 60.0
+"""Replaces that in a quick search of production code, whose ordinary designs would use all of it."""
 WORK_AFTER_BUG = 0.5
 """The work that is still spent after the first bug, on shorter counterexamples and on the other promises."""
 TIMED_WORK_AFTER_BUG, MAX_TIMED_WORK_AFTER_BUG = 0.4, 4.0
