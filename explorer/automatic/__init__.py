@@ -6,4 +6,5 @@
 - ``mutation/``: mutation testing, which ``strength`` uses.
 - ``side_checks.py``, ``growth_trial.py``: the smaller checks beside a long single check.
 - ``link_work.py``: the work for links with many values, which the first two count against their budgets.
+- ``code_states.py``: the count of local states by which production code is priced.
 """
