@@ -12,8 +12,8 @@ import pickle
 import signal
 import warnings
 import weakref
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from multiprocessing import Pipe
 from typing import Any, NoReturn
 
@@ -29,7 +29,10 @@ from .runtime.execution import Effects, ProcessRun
 MAX_REPLAYS = 6
 """The number of histories that are replayed for each node."""
 MAX_SECONDS = 30
-"""A replay that takes longer is abandoned: the fork may have copied a lock that another thread held."""
+"""A replay is abandoned after this much CPU time, or if it blocks for this long: the fork may have copied a lock that
+another thread held."""
+CPU_TICKS = 100
+"""That CPU time is counted in this many intervals."""
 
 
 _DONE, _SKIPPED = "=", "?"
@@ -118,10 +121,8 @@ class CleanReplay:
             while True:
                 request = connection.recv_bytes()
                 if not (child := os.fork()):
-                    signal.signal(signal.SIGALRM, signal.SIG_DFL)
-                    signal.alarm(MAX_SECONDS)
-                    reply = self._replay(request)
-                    signal.alarm(0)  # a second reply would be taken for that of the next request
+                    with _safety_limit():
+                        reply = self._replay(request)
                     connection.send_bytes(reply.encode(errors="replace"))
                     os._exit(0)
                 if exit_code := os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]):
@@ -165,6 +166,28 @@ _LEAK = (
     "It keeps state where everyway cannot find it, such as in a C extension or in a module of the standard library, or "
     "it depends on time or randomness. Keep that state in a global variable, or put it behind a node."
 )
+
+
+@contextmanager
+def _safety_limit() -> Iterator[None]:
+    """End this process by ``SIGALRM`` as ``MAX_SECONDS`` says. Each tick of CPU time restarts the wall-clock alarm."""
+    ticks_left = CPU_TICKS
+
+    def count_tick(*_: object) -> None:
+        nonlocal ticks_left
+        ticks_left -= 1
+        if not ticks_left:
+            signal.raise_signal(signal.SIGALRM)
+        signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS)
+
+    signal.signal(signal.SIGALRM, signal.SIG_DFL)
+    signal.signal(signal.SIGPROF, count_tick)
+    signal.setitimer(signal.ITIMER_REAL, MAX_SECONDS)
+    signal.setitimer(signal.ITIMER_PROF, MAX_SECONDS / CPU_TICKS, MAX_SECONDS / CPU_TICKS)
+    yield
+    # A process that is ended after its reply would cause a second one, which would be taken for the next.
+    signal.signal(signal.SIGPROF, signal.SIG_IGN)
+    signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def _describe(effects: Effects) -> str:

@@ -1,5 +1,6 @@
 """``everyway compare``: two protocols side by side."""
 
+import importlib
 import json
 
 import pytest
@@ -52,10 +53,11 @@ def test_an_unknown_second_argument_is_a_usage_error(everyway):
     assert "no-such" in result.stderr
 
 
-def test_a_work_budget_replaces_the_default_time_limit(everyway, monkeypatch):
-    monkeypatch.setattr("everyway.cli.commands.compare.DEFAULT_WITHIN_SECONDS", 0)
-    words = ("compare", "2pc", "2pc", "-p", "agreement", "--on", 1, "--max-work", 0.05)
+def test_work_limits_a_comparison_unless_a_time_is_given(everyway, monkeypatch):
+    monkeypatch.setattr(importlib.import_module("everyway.api.compare"), "DEFAULT_SEARCH_WORK", 0.05)
+    words = ("compare", "2pc", "2pc", "-p", "agreement", "--on", 1)
     assert everyway(*words).stdout.endswith("allow more work with --max-work\n")
+    assert everyway(*words, "--max-work", 0.05).stdout.endswith("allow more work with --max-work\n")
     assert everyway(*words, "--within", "0s").stdout.endswith("allow more time with --within\n")
 
 

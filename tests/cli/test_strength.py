@@ -26,3 +26,10 @@ def test_the_assumptions_stand_above_the_score(everyway, monkeypatch):
 def test_mutants_that_were_not_tested_are_counted(everyway):
     report = json.loads(everyway("strength", transfer.__file__, "--within", "0s", "--json").stdout)
     assert (report["schema"], report["mutants"], report["left"]) == ("everyway-strength/1", [], 9)
+
+
+def test_without_a_time_limit_a_number_of_mutants_is_tried(everyway, monkeypatch):
+    monkeypatch.setattr("everyway.explorer.automatic.mutation.strength.DEFAULT_MUTANTS", 2)
+    result = everyway("strength", transfer.__file__, "--variant", "careful", "--on", "1", "--json")
+    report = json.loads(result.stdout)
+    assert (result.exit_code, len(report["mutants"]), report["left"]) == (0, 2, 7)

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import time
 
 import pytest
 from attrs import frozen
@@ -84,3 +85,30 @@ def test_a_replay_that_does_not_finish_is_stated(monkeypatch, name, reason):
         clean_replay.CleanReplay, "_difference", lambda *_: signal.raise_signal(getattr(signal, name))
     )
     assert assumptions() == skipped(reason)
+
+
+def compute(cpu_seconds):
+    end = time.process_time() + cpu_seconds
+    while time.process_time() < end:
+        pass
+
+
+def test_a_replay_that_gets_little_cpu_time_is_finished(monkeypatch):
+    def replay_on_busy_machine(*_):
+        for _ in range(8):
+            compute(0.04)
+            time.sleep(0.3)
+        return ""
+
+    monkeypatch.setattr(clean_replay, "MAX_SECONDS", 2)
+    monkeypatch.setattr(clean_replay, "MAX_REPLAYS", 1)
+    monkeypatch.setattr(clean_replay.CleanReplay, "_difference", replay_on_busy_machine)
+    assert assumptions() == []
+
+
+@pytest.mark.parametrize("wait", [compute, time.sleep])
+def test_a_replay_that_loops_or_blocks_is_ended(monkeypatch, wait):
+    monkeypatch.setattr(clean_replay, "MAX_SECONDS", 0.1)
+    monkeypatch.setattr(clean_replay, "CPU_TICKS", 10)
+    monkeypatch.setattr(clean_replay.CleanReplay, "_difference", lambda *_: wait(60))
+    assert assumptions() == skipped("the replay took more than 0.1 s")

@@ -8,12 +8,14 @@ from attrs import frozen
 from designs.cases import basic_cases
 from designs.routes import answers_in_new_process
 from testkit.fast_clock import fast_clock
+from testkit.planning import set_limits
 
-from everyway import Message, Node, Outcome, Protocol, always, choice, climb, durable, on
+from everyway import Message, Node, Outcome, Protocol, always, choice, climb, compare, durable, on, strength
 from everyway.answer.answer import answer_of
 from everyway.explorer.automatic.frontier import ending
 from everyway.explorer.control import deadline
 from everyway.invariants import mutual_exclusion
+from everyway.testing import CounterexampleFound, assert_survives
 
 NO_TIME_LIMIT = {"within": float("inf"), "max_work": 5, "workers": 1, "quick": True}
 
@@ -105,6 +107,25 @@ def test_a_promise_that_saw_nothing_is_undecided_on_a_busy_machine():
     found = climb(Pings(), mutual_exclusion.mutual_exclusion, **NO_TIME_LIMIT)
     [notice] = [one for one in found.notices if "mutual exclusion" in one]
     assert (found.outcome, notice.partition(":")[0]) == (Outcome.UNKNOWN, "'mutual exclusion' saw nothing")
+
+
+@pytest.mark.usefixtures("racing_clock")
+@pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
+def test_the_functions_have_no_default_time_limit():
+    model, promise = Pings(), no_ping_is_invented
+    assert climb(model, promise, quick=True, workers=1).is_done
+    assert assert_survives(model, promise, losses=1).is_done
+    assert compare(model, model, promise, workers=1).alike == (promise.name,)
+    assert strength(model, promise, workers=1).left == 0
+
+
+@pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
+def test_assert_survives_raises_its_limits_until_the_work_is_used(monkeypatch):
+    set_limits(monkeypatch, CELL_WORK=0.002, MIN_SLICE_WORK=0.002)
+    assert assert_survives("2pc", "agreement", participants=3, crashes=1, losses=2).is_done
+    monkeypatch.setattr("everyway.api.frontier.DEFAULT_WORK", 0.01)
+    with pytest.raises(CounterexampleFound, match="with the default work; give a time limit"):
+        assert_survives("2pc", "agreement", participants=3, crashes=1, losses=2)
 
 
 @pytest.mark.usefixtures("racing_clock")

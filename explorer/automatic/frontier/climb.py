@@ -110,7 +110,7 @@ class Climb:
         *,
         axes: Sequence[Axis] | None = None,
         goals: Sequence[Configuration] | None = None,
-        within: float = 60.0,
+        within: float = math.inf,
         work: float = math.inf,
         stop_at_bug: bool = False,
         is_quick: bool = False,

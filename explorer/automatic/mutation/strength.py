@@ -44,10 +44,14 @@ from .mutants import Mutant, mutants_of
 
 MAX_CHECKS, MAX_STATES = 16, 40_000
 """The search of a mutant ends after this many checks or states."""
+DEFAULT_MUTANTS = 100
+"""How many mutants are tried without a time limit."""
 MAX_COMPARED_STATES = 2_000
 """How many states of a mutant are compared with the original, for each kind of fault."""
 MUTANT_TIME_SHARE, MIN_MUTANT_SECONDS = 0.25, 2.0
 """A mutant gets this share of the time, but at least these seconds. Its state space may be infinite."""
+MAX_CPU_SECONDS = 15.0
+"""The safety limit of one short search without a time limit. A mutant may loop forever."""
 
 
 @frozen
@@ -88,7 +92,7 @@ class Strength:
     attempts: tuple[MutantResult, ...]
     """The mutants that were tried."""
     left: int
-    """The number of mutants for which there was no time or memory."""
+    """The number of mutants for which there was no time or memory, or which exceed the default number."""
     broken: tuple[str, ...]
     """The promises that were not checked, because the unchanged model violates them."""
     seconds: float
@@ -137,6 +141,7 @@ class MutationRun:
         faults: the fault budgets at which each search starts; by default none.
         broken: the promises that the unchanged model violates; with None, a short search finds them.
         within: the time limit in seconds.
+        max_mutants: how many mutants to try; by default all.
         max_memory: the memory limit of each process, in bytes.
         executor: runs the searches; by default they run in this process.
         on_progress: called several times a second; it may stop the run by raising ``KeyboardInterrupt``.
@@ -151,7 +156,8 @@ class MutationRun:
         faults: Faults | None = None,
         *,
         broken: Sequence[str] | None = None,
-        within: float = 60.0,
+        within: float = math.inf,
+        max_mutants: int | None = None,
         max_memory: int | None = None,
         executor: Executor | None = None,
         on_progress: Callable[[MutationRun], None] | None = None,
@@ -161,6 +167,7 @@ class MutationRun:
         self._assumptions: tuple[str, ...] = ()
         self.check = template.check(model, faults)
         self.mutants = mutants_of(model)
+        self._chosen = _interleave(self.mutants)[:max_mutants]
         self._model, self._template, self._faults, self._known = model, template, faults, broken
         self._on_progress, self._max_memory = on_progress, max_memory
         if isinstance(
@@ -173,14 +180,14 @@ class MutationRun:
 
     def run(self) -> Strength:
         """Test the mutants. The methods take turns, so that a partial result is representative."""
-        waiting = deque(_interleave(self.mutants))
+        waiting, omitted = deque(self._chosen), len(self.mutants) - len(self._chosen)
         running: deque[Job[_Task, MutantResult | AbortedError | None]] = deque()
         broken: tuple[str, ...] = ()
-        deadline, aborted = self._started + self.within, 0
+        deadline, aborted, is_interrupted = self._started + self.within, 0, False
         try:
-            broken = tuple(self._known) if self._known is not None else run_until(deadline, self._broken)
+            broken = tuple(self._known) if self._known is not None else _run_briefly(deadline, self._broken)
             if _are_all_broken(self.check, broken):
-                return Strength(self.check, (), len(waiting), broken, self.seconds)
+                return Strength(self.check, (), len(self.mutants), broken, self.seconds)
             template = evolve(self._template, excluded=frozenset(broken), tests_purity=False)
             seconds = max(MUTANT_TIME_SHARE * self.within, MIN_MUTANT_SECONDS)
             limits = seconds, self._workers.worker_deadline(deadline), self._max_memory
@@ -196,7 +203,9 @@ class MutationRun:
                 elif found is not None:
                     self.attempts.append(found)
                 running.popleft()
-        except KeyboardInterrupt, AbortedError, MemoryError:
+        except KeyboardInterrupt:
+            is_interrupted = not self._is_over
+        except AbortedError, MemoryError:
             pass
         finally:
             _broken_under.cache_clear()
@@ -205,12 +214,11 @@ class MutationRun:
         # Results are taken in order, so some may be waiting behind a slow one.
         late = [found for job in running if isinstance(found := job.result_if_ready(), MutantResult)]
         self.attempts += late
-        is_interrupted = bool(waiting or running) and not self._is_over
         left = len(waiting) + len(running) - len(late)
         return Strength(
             self.check,
             tuple(self.attempts),
-            left + aborted,
+            left + aborted + omitted,
             broken,
             self.seconds,
             is_interrupted,
@@ -242,6 +250,16 @@ class MutationRun:
             self._on_progress(self)
 
 
+def _run_briefly[T](
+    deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] = lambda: False
+) -> T:
+    """Like ``run_until``. If the deadline is infinite, the safety limit applies instead."""
+    cpu_deadline = time.process_time() + MAX_CPU_SECONDS if deadline == math.inf else math.inf
+    return run_until(
+        deadline, work, lambda: time.process_time() > cpu_deadline or must_abort(), ends_endless_calls=True
+    )
+
+
 def _are_all_broken(check: Check, broken: Sequence[str]) -> bool:
     """Return whether only implicit promises are left to detect a mutant."""
     return all(prop.name in broken for prop in check.properties if not is_implicit(prop))
@@ -268,7 +286,7 @@ def run_mutant(
     with _mutation_lock:
         deadline = time.monotonic() + seconds_left(task.seconds, task.deadline)
         with suppress(AbortedError, MemoryError):
-            return run_until(
+            return _run_briefly(
                 deadline,
                 lambda: _run_mutant(task, on_progress or raise_if_interrupted),
                 abort_condition(task.max_memory),

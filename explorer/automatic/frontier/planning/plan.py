@@ -156,7 +156,7 @@ class Plan:
         """Whether every cell is decided, and no later stage or pass is meant to raise one."""
 
     def batches(self) -> Batches:
-        """Yield the batches of all stages. A budget above the default repeats them with higher limits."""
+        """Yield the batches of all stages. Goals, or a budget above the default, repeat them with higher limits."""
         state = self.state
         budget_scale = state.budget.total / DEFAULT_WORK
         for scale in PASS_SCALES:
@@ -173,7 +173,8 @@ class Plan:
             if self.stages is STAGES_FOR_SAFETY or (state.is_quick and not state.has_open_cells):
                 return
             is_asked_for_more = scale < budget_scale < math.inf
-            if budget_scale <= 1 or not (is_asked_for_more or samples.has_open_combinations(state)):
+            has_one_pass = budget_scale <= 1 and state.goals is None
+            if has_one_pass or not (is_asked_for_more or samples.has_open_combinations(state)):
                 return
 
     def _stages_of_pass(self) -> Iterator[Stage]:
