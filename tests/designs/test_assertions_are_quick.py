@@ -157,6 +157,27 @@ def test_a_fault_may_reach_a_goal(options):
     assert assert_holds(FailStop(), **options)["B takes over"].needs.fault_count == 1
 
 
+class NoFailures(Failover):
+    assumes = (assume(suspicions=0, partitions=0, crashes=0),)
+
+
+class SuspicionsBreakOnlySafety(Failover):
+    assumes = (assume("two primaries", suspicions=0, partitions=0, restarts=0), assume(crashes=0))
+
+
+def test_a_fault_that_is_assumed_away_reaches_no_goal():
+    with pytest.raises(
+        CounterexampleFound, match="B takes over.* only with faults that the model assumes away"
+    ):
+        assert_holds(NoFailures())
+    assert command(NoFailures, "--quick")[0] == 3
+    assert assert_holds(SuspicionsBreakOnlySafety())["B takes over"].needs.faults == {"suspicions": 1}
+
+
+def test_a_goal_is_reported_with_the_faults_that_are_not_assumed_away():
+    assert assert_holds(FailStop())["B takes over"].needs.faults == {"crashes": 1}
+
+
 def test_a_goal_that_no_fault_reaches_fails_without_advice_to_name_a_budget():
     goal = possible(lambda world: not world["A"].is_primary, name="A resigns")
     with pytest.raises(
@@ -195,6 +216,27 @@ def test_assert_survives_has_a_time_limit_only_if_it_is_given(options, within, m
     with pytest.raises(LookupError) as raised:
         assert_survives(Inbox(), **options)
     assert raised.value.args == (within,)
+
+
+# Deadlocks.
+
+
+class NeverFinal(FailStop):
+    def is_final(self, world):
+        return False
+
+
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+def test_a_named_promise_is_checked_without_deadlocks(assertion):
+    assertion(NeverFinal(), "A stays primary")
+    for promises, options in [(None, {}), ("A stays primary", {"deadlock": True})]:
+        with pytest.raises(CounterexampleFound, match="deadlock"):
+            assertion(NeverFinal(), promises, **options)
+
+
+def test_the_command_checks_a_named_promise_without_deadlocks():
+    words = ("--quick", "-p", "A stays primary")
+    assert [command(NeverFinal, *words, *more)[0] for more in ((), ("--deadlock",))] == [0, 1]
 
 
 # assert_violated.

@@ -267,6 +267,7 @@ ROWS = {
     "promise-empty": Row(partial(check, hidden_runs.EmptyLog()), "", partial(check, hidden_runs.EmptyLog(1))),
     "dead-part": Row(with_shop(bugs.ShopWithFalseGuard())),
     "goal-needs-duplicate": Row(partial(automatic, hidden_runs.Quorum())),
+    "goal-needs-excluded-fault": Row(partial(automatic, hidden_runs.QuorumOverTcp())),
     # Something that was asked for was not searched.
     "start-outside-boundary": Row(partial(check, withheld.StartOutsideBoundary())),
     "faults-beyond-bound": Row(partial(check, withheld.LateLockout(), losses=5, bound="client.attempt=3")),

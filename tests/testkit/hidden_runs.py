@@ -180,6 +180,10 @@ class Quorum(Protocol):
         return [possible(lambda world: world["writer"].acks > 1, name="succeeds")]
 
 
+class QuorumOverTcp(Quorum):
+    assumes = (assume(duplicates=0),)
+
+
 class QuorumAboutDuplicates(Quorum):
     may_be_unused = ("succeeds",)
 

@@ -19,7 +19,7 @@ def turn_off_rules_for_whole_designs(monkeypatch):
         "everyway.explorer.automatic.frontier.further.FurtherClimbs._with_cut", lambda *_: None
     )
     monkeypatch.setattr(
-        "everyway.explorer.automatic.frontier.results.merging._goals_of_duplicates", lambda _: ()
+        "everyway.explorer.automatic.frontier.results.merging._goals_without_valid_run", lambda _: ()
     )
     for module in ("planning.stages.safety", "results.further_results"):
         monkeypatch.setattr(

@@ -114,6 +114,7 @@ TESTED_ELSEWHERE = {
     "dead-part": "it is a rule for whole designs: designs/test_hidden_runs.py",
     "promise-empty": "it is a rule for whole designs: designs/test_finding_kinds.py",
     "goal-needs-duplicate": "only the automatic search adds duplicates by itself",
+    "goal-needs-excluded-fault": "only the automatic search exceeds the assumptions by itself",
     "fault-not-tried": "it is about the options: designs/test_hidden_runs.py",
     "workers-unknown": "it needs calls: designs/test_withheld_passes.py",
     "skew-not-checked": "it needs deadlines: engines/timed/test_deadline_values.py",

@@ -64,7 +64,7 @@ def is_implied(evidence: Evidence, name: str, config: Configuration, rises: floa
             return config in evidence.held[name] or config in evidence.unreached[name]
         is_unreached = any(evidence.includes(name, other, config) for other in evidence.unreached[name])
         # Once it is reached, only the fewest faults are still of interest.
-        reached = {other for other in evidence.held[name] if not needs_duplicate(evidence, name, other)}
+        reached = valid_witnesses(evidence, name)
         is_smaller = any(is_below(config, other) for other in reached) and not is_unlimited(config)
         is_open = not reached or (is_smaller and may_need_less(evidence, name, config))
         return is_unreached or not is_open or not space.has_default_parameters(config)
@@ -266,6 +266,22 @@ def may_need_less(evidence: Evidence, name: str, config: Configuration) -> bool:
     """Return whether a goal that is reached with some faults is not known to be reached with fewer."""
     is_raised = config != evidence.space.default and evidence.space.has_default_parameters(config)
     return is_raised and not any(is_below(other, config) for other in evidence.held[name])
+
+
+def valid_witnesses(evidence: Evidence, name: str) -> set[Configuration]:
+    """Return the configurations in which a goal was reached by a run on whose faults the design may rely."""
+    return {
+        config
+        for config in evidence.held[name]
+        if not (needs_duplicate(evidence, name, config) or needs_excluded_fault(evidence, name, config))
+    }
+
+
+def needs_excluded_fault(evidence: Evidence, name: str, config: Configuration) -> bool:
+    """Return whether the run to a goal that was reached in a configuration exceeds the assumptions unasked."""
+    space = evidence.space
+    is_asked_for = evidence.has_given_axes or not space.is_within_assumptions(name, space.default)
+    return not (is_asked_for or space.is_within_assumptions(name, used_by_witness(evidence, name, config)))
 
 
 def needs_duplicate(evidence: Evidence, name: str, config: Configuration) -> bool:

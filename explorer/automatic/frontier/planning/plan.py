@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.explorer.automatic.frontier.knowledge.doubted import open_doubts, stalls_without_faults
+from everyway.explorer.automatic.frontier.knowledge.implications import valid_witnesses
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.property import PropertyKind
@@ -61,7 +62,7 @@ def _may_withdraw(state: PlanState) -> bool:
     evidence = state.evidence
     goals = [name for name, prop in evidence.properties.items() if prop.kind is PropertyKind.POSSIBLE]
     doubts = [doubt for name in evidence.properties for doubt in open_doubts(evidence, name).values()]
-    return not all(evidence.held[name] for name in goals) or any(map(needs_copies, doubts))
+    return not all(valid_witnesses(evidence, name) for name in goals) or any(map(needs_copies, doubts))
 
 
 def _has_only_stalls(state: PlanState) -> bool:

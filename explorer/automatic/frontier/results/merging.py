@@ -23,15 +23,17 @@ from everyway.explorer.automatic.frontier.knowledge.extent import Extent
 from everyway.explorer.automatic.frontier.knowledge.implications import (
     has_bounded_pass,
     is_held,
-    needs_duplicate,
+    needs_excluded_fault,
     retries_beyond,
     stated_bound,
     stated_level,
+    used_by_witness,
+    valid_witnesses,
 )
 from everyway.explorer.automatic.frontier.space.axes import is_single
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.obligations import Obligation
-from everyway.explorer.conclusion.rules import GOAL_NEEDS_DUPLICATE
+from everyway.explorer.conclusion.rules import GOAL_NEEDS_DUPLICATE, GOAL_NEEDS_EXCLUDED_FAULT
 from everyway.explorer.conclusion.saw_nothing import MAX_PROBE_STATES
 from everyway.explorer.conclusion.timed_rules import timed_rules
 from everyway.explorer.control.check_limits import CheckLimits, limiting_cpu
@@ -127,7 +129,7 @@ def _merged(climb: Climb, max_faults: Faults | None) -> Frontier:
         *timed_rules(check, evidence.coverage.struck),
         *(() if has_found_bug(evidence) else _excluded_retries(climb)),
         *_satisfied_by_faults(climb),
-        *_goals_of_duplicates(evidence),
+        *_goals_without_valid_run(evidence),
         *further_bounds(climb),
         *(() if required else _restrictions(evidence)),
         *(() if required else _fair_repairs(evidence)),
@@ -458,17 +460,23 @@ def _satisfied_by_faults(climb: Climb) -> Iterator[Finding]:
                 yield notice
 
 
-def _goals_of_duplicates(evidence: Evidence) -> Iterator[Finding]:
-    """Yield a notice for each goal that only runs with a duplicate reach. No design may rely on that fault."""
+def _goals_without_valid_run(evidence: Evidence) -> Iterator[Finding]:
+    """Yield a notice for each goal whose runs all need a duplicate, or a fault that the model assumes away."""
     for name, prop in evidence.properties.items():
         reached = evidence.held[name] if prop.kind is PropertyKind.POSSIBLE else ()
-        needs_it = bool(reached) and all(needs_duplicate(evidence, name, config) for config in reached)
-        if needs_it and name not in declared_unused(evidence.check.system):
+        if not reached or valid_witnesses(evidence, name) or name in declared_unused(evidence.check.system):
+            continue
+        if not all(needs_excluded_fault(evidence, name, config) for config in reached):
             text = (
                 f"'{name}' was reached only with a duplicated message; if it is about duplicates, add {name!r} to "
                 "may_be_unused"
             )
             yield Finding(GOAL_NEEDS_DUPLICATE, text, rests_on=Basis.SAMPLE, promises=[name])
+        else:
+            used = min((used_by_witness(evidence, name, config) for config in sorted(reached)), key=sum)
+            faults = combination(evidence, used).describe()
+            text = f"'{name}' was reached only with faults that the model assumes away, such as {faults}"
+            yield Finding(GOAL_NEEDS_EXCLUDED_FAULT, text, rests_on=Basis.SAMPLE, promises=[name])
 
 
 def _grown(evidence: Evidence, extent: Extent) -> dict[str, Any]:

@@ -30,6 +30,7 @@ from everyway.explorer.automatic.frontier.knowledge.implications import (
     is_held,
     stated_level,
     used_by_witness,
+    valid_witnesses,
 )
 from everyway.explorer.automatic.frontier.knowledge.shrunk_violations import needed_by_stall
 from everyway.explorer.automatic.frontier.space.axes import ANY
@@ -62,7 +63,8 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
     held, needs = evidence.held[prop.name], None
     outcome = Outcome.HOLDS if evidence.space.default in held or budgets.checked else Outcome.UNKNOWN
     if prop.kind is PropertyKind.POSSIBLE and held and evidence.space.default not in held:
-        used = sorted(used_by_witness(evidence, prop.name, config) for config in held)
+        witnesses = valid_witnesses(evidence, prop.name) or held
+        used = sorted(used_by_witness(evidence, prop.name, config) for config in witnesses)
         fewest = min((combination(evidence, config) for config in used), key=lambda faults: faults.size)
         needs = fewest if fewest.size else None
         outcome, budgets = Outcome.HOLDS, evolve(budgets, checked=())
