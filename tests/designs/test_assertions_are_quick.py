@@ -167,7 +167,7 @@ class SuspicionsBreakOnlySafety(Failover):
 
 def test_a_fault_that_is_assumed_away_reaches_no_goal():
     with pytest.raises(
-        CounterexampleFound, match="B takes over.* only with faults that the model assumes away"
+        CounterexampleFound, match=r"B takes over.* only with faults that the model assumes away"
     ):
         assert_holds(NoFailures())
     assert command(NoFailures, "--quick")[0] == 3

@@ -88,7 +88,7 @@ class Repairs(Protocol):
 @pytest.fixture
 def low_limits(monkeypatch):
     """Only the last try is long enough for progress after a restart."""
-    keep_stages(monkeypatch, "cheap cells", "all faults at once", "any number of faults", "remaining cells")
+    keep_stages(monkeypatch, "cheap cells", "all faults at once", "more faults", "remaining cells")
     set_limits(monkeypatch, MIN_SLICE_WORK=0.1, VERDICT_WORK=0.1)
     monkeypatch.setattr(table, "retry", lambda _: iter(()))
 
@@ -109,14 +109,14 @@ def stages_of(**options):
 def test_an_open_cell_gets_the_remaining_work_before_the_budgets_rise():
     found, stages = stages_of(max_work=100)
     assert found.outcome is Outcome.HOLDS
-    assert stages.index("remaining cells") < stages.index("any number of faults")
+    assert stages.index("remaining cells") < stages.index("more faults")
 
 
 @pytest.mark.usefixtures("low_limits")
 def test_a_quick_search_raises_no_budget_while_a_cell_is_open():
     found, stages = stages_of(max_work=100, quick=True)
     assert found.open_cells == {"restarts": ["repaired"]}
-    assert "any number of faults" not in stages
+    assert "more faults" not in stages
 
 
 def run(command):

@@ -23,7 +23,7 @@ FIRST_TO_DECIDE = {
     "cheap cells": ("benchmarks/mistakes.py:AcceptedNotOnDisk", "bugs"),
     "probes": ("benchmarks/mistakes.py:MostFrequentValue", "bugs"),
     "all faults at once": (f"{PAIRS}/chain_repair.py:Right", "raised"),
-    "pairs of faults": (f"{PAIRS}/lock_order.py:Right", "raised"),
+    "pairs of faults": (f"{PAIRS}/endless_refusals.py:Right", "raised"),
     "two copies": (f"{PAIRS}/sweeper.py:Wrong", "bugs"),
     "any number of faults": (f"{PAIRS}/lock_order.py:Right", "raised"),
     "more faults": (f"{PAIRS}/endless_refusals.py:Right", "raised"),

@@ -4,6 +4,7 @@ import itertools
 
 from everyway.explorer.automatic.frontier.checks.work import work_of
 from everyway.explorer.automatic.frontier.knowledge.bounding import FIRST_RISES
+from everyway.explorer.automatic.frontier.knowledge.bugs import has_found_bug
 from everyway.explorer.automatic.frontier.knowledge.evidence import Evidence
 from everyway.explorer.automatic.frontier.knowledge.implications import is_held, open_promises
 from everyway.explorer.automatic.frontier.planning.requests import Batches, Request
@@ -50,7 +51,13 @@ def _next_count(state: PlanState, axis: Axis, name: str, rises: int) -> int:
     return open_counts[-1] if open_counts[-1] < MAX_BORDER else min(2 * open_counts[0], MAX_BORDER)
 
 
-def remove_limits(state: PlanState) -> Batches:
+def remove_limits_early(state: PlanState) -> Batches:
+    """Try any number of faults if the table of a finite model is decided. A pass spares the samples of their pairs."""
+    if not (state.has_open_cells or state.evidence.bounding.parts or has_found_bug(state.evidence)):
+        yield from _remove_limits(state)
+
+
+def _remove_limits(state: PlanState) -> Batches:
     """Try any number of each fault, then of all that a promise survives."""
     space = state.space
     yield from _exceed_assumptions(state)
@@ -80,7 +87,8 @@ def _exceed_assumptions(state: PlanState) -> Batches:
 
 
 def raise_budgets(state: PlanState) -> Batches:
-    """Decide 2, 3, 6, 12 faults of each kind and so on while that is cheap, and otherwise try two."""
+    """Try any number of each fault. Then decide 2, 3, 6, 12 and so on while that is cheap, and otherwise try two."""
+    yield from _remove_limits(state)
     yield from state.for_slices(1.5, _raise_while_cheap(state))
     yield from state.for_slices(1, complete_samples(state, only_table=True))
 
