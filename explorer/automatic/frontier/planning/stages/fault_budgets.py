@@ -52,8 +52,12 @@ def _next_count(state: PlanState, axis: Axis, name: str, rises: int) -> int:
 
 
 def remove_limits_early(state: PlanState) -> Batches:
-    """Try any number of faults if the table of a finite model is decided. A pass spares the samples of their pairs."""
-    if not (state.has_open_cells or state.evidence.bounding.parts or has_found_bug(state.evidence)):
+    """Try any number of faults if the table of a finite model is decided. A pass spares the samples of their pairs.
+
+    A small budget goes to the pairs first, which are more likely to have a bug.
+    """
+    is_decided = not (state.has_open_cells or state.evidence.bounding.parts)
+    if is_decided and state.has_ample_work and not has_found_bug(state.evidence):
         yield from _remove_limits(state)
 
 
