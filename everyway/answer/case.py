@@ -79,14 +79,17 @@ class Case:
         self._is_aborted = not try_until(math.inf, replay, must_abort)
         return not self._is_aborted
 
-    def remedied(self, must_abort: MustAbort = None) -> Trace | None:
-        """Like ``run``. After a timed bug, further checks of a few seconds look for a duration that helps."""
+    def remedied(self, must_abort: MustAbort = None, *, is_quick: bool = False) -> Trace | None:
+        """Like ``run``. After a timed bug, further checks of a few seconds look for a duration that helps.
+
+        With ``is_quick`` they get less work. Later calls return the result of the first.
+        """
         trace, check, verdict = self.run(must_abort), self.record.check, self.verdict
         is_bug = verdict.outcome is Outcome.VIOLATED and verdict.path is not None and not self.is_known_limit
         if trace is not None and is_bug and check.timing is not None and trace.remedies is None:
             from .remedies import with_remedies
 
-            search = partial(with_remedies, trace, check, verdict)
+            search = partial(with_remedies, trace, check, verdict, is_quick=is_quick)
             deadline = time.monotonic() + self.record.patience
             remedied = try_until(deadline, search, must_abort, cpu_seconds=MAX_STAGE_CPU_SECONDS)
             self._trace = remedied or evolve(trace, remedies=())

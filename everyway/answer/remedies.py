@@ -27,7 +27,8 @@ from everyway.explorer import Check, Outcome, Verdict
 from everyway.explorer.control import prices
 from everyway.explorer.control.interrupts import is_interrupted
 from everyway.explorer.control.memory import in_use
-from everyway.explorer.engine import Allowance
+from everyway.explorer.decide import Decision
+from everyway.explorer.engine import Allowance, Explored
 from everyway.explorer.growth.probe import probe_growth
 from everyway.explorer.resolvers.promises import promised
 from everyway.explorer.verdict import UndecidedBy
@@ -45,6 +46,8 @@ from .follow_up import conclude_further, decide_unaudited, skipping_unfit_checks
 
 REMEDY_WORK, CHECK_WORK = 4.5, 3.0
 """The work of the search for one report, and the limit of each check, in units of about a second."""
+QUICK_REMEDY_WORK = 3.0
+"""After a quick search: the work of all checks together. Running out of it ends the search, and changes no remedy."""
 SIDE_EFFECT_WORK, MIN_SIDE_EFFECT_WORK = 3.0, 0.2
 """The work that all checks for side effects share, and the limit of each after that."""
 REMEDY_MEMORY = 768 << 20
@@ -107,8 +110,15 @@ class _UndecidedError(Exception):
     """A check has ended without a verdict."""
 
 
-def with_remedies(trace: Trace, check: Check, verdict: Verdict) -> Trace:
-    """Return the trace of a timed violation with the remedies that checks have confirmed, or else its last timeout."""
+class _OutOfWorkError(Exception):
+    """All checks together have used up their work, so the last one may have been cut short."""
+
+
+def with_remedies(trace: Trace, check: Check, verdict: Verdict, *, is_quick: bool = False) -> Trace:
+    """Return the trace of a timed violation with the remedies that checks have confirmed, or else its last timeout.
+
+    With ``is_quick``, the checks have ``QUICK_REMEDY_WORK`` in all.
+    """
     shown = evolve(
         verdict, path=(verdict.path or ())[: len(trace.states)]
     )  # the run into a trap may be shortened
@@ -116,11 +126,18 @@ def with_remedies(trace: Trace, check: Check, verdict: Verdict) -> Trace:
     # A violation can be found without a bound on a counter, but a pass cannot.
     if not check.bound and (growth := probe_growth(check.system)) and not growth.is_message_count:
         check = check.with_added_bound(parts_of(check.system).widen(growth.bound, trace.states))
-    search, remedies = _RemedySearch(check, shown), list[Remedy]()
+    search, remedies = (
+        _RemedySearch(check, shown, QUICK_REMEDY_WORK if is_quick else math.inf),
+        list[Remedy](),
+    )
     for candidate in search.candidates(trace) if 0 < len(trace.steps) <= MAX_STEPS else ():
-        found, remedy = search.least_change(candidate), None
-        with skipping_unfit_checks():
-            remedy = found and search.confirmed(candidate, found[0])
+        try:
+            found, remedy = search.least_change(candidate), None
+            with skipping_unfit_checks():
+                remedy = found and search.confirmed(candidate, found[0])
+        except _OutOfWorkError:
+            trace = evolve(trace, has_untried_remedies=True)
+            break
         if found and remedy:
             is_cure = remedy.kind in ("timeout", "backoff") and not remedy.breaks
             remedies.insert(0 if is_cure else len(remedies), remedy)
@@ -134,8 +151,9 @@ def with_remedies(trace: Trace, check: Check, verdict: Verdict) -> Trace:
 class _RemedySearch:
     """The checks of one promise under changed durations. They share the results of the handlers, and their work."""
 
-    def __init__(self, check: Check, verdict: Verdict) -> None:
+    def __init__(self, check: Check, verdict: Verdict, total_work: float) -> None:
         self._check = check
+        self._total_work_left = total_work
         self._bounds, self.drift = check.time_bounds, check.time_bounds.timing.drift
         self._work_left, self._side_effect_work_left = REMEDY_WORK, SIDE_EFFECT_WORK
         self._memory_before = in_use()
@@ -245,7 +263,7 @@ class _RemedySearch:
             raise _UndecidedError
         [verdict] = decision.verdicts
         steps = len(verdict.path or ())
-        self._work_left -= MIN_CHECK_WORK + STEP_WORK * steps + prices.ZONE_TRANSITION * decision.operations
+        self._work_left -= self._spend(decision, MIN_CHECK_WORK + STEP_WORK * steps)
         if verdict.undecided_by is UndecidedBy.RUN_BEYOND_BOUND:
             return earlier
         if verdict.outcome is Outcome.UNKNOWN or verdict.is_partial:
@@ -258,7 +276,15 @@ class _RemedySearch:
             gc.collect()  # the zones of the earlier checks are held by reference cycles
         memory = min(self._check.limits.max_memory or math.inf, self._memory_before + REMEDY_MEMORY)
         limited = evolve(check, limits=evolve(check.limits, max_memory=int(memory)))
-        return limited, Allowance(min(work, CHECK_WORK), is_one_of_many=True)
+        return limited, Allowance(min(work, CHECK_WORK, self._total_work_left), is_one_of_many=True)
+
+    def _spend(self, decision: Decision[Explored], fixed_work: float = 0.0) -> float:
+        """Return the work of a check, and count it against the total. Raises ``_OutOfWorkError`` if that is used up."""
+        work = fixed_work + prices.ZONE_TRANSITION * decision.operations
+        self._total_work_left -= work + prices.AUDIT_STEP * decision.audit.steps
+        if self._total_work_left < MIN_CHECK_WORK:
+            raise _OutOfWorkError
+        return work
 
     def confirmed(self, candidate: _Candidate, change: DurationChange) -> Remedy | None:
         """Return a remedy, if a check with all safeguards passes. It names the other promises that it breaks.
@@ -269,7 +295,7 @@ class _RemedySearch:
         if check.system.copy_bound > 1:  # the change may only raise the number of copies that the bug needs
             check = evolve(check, system=check.system.replace(copies=None))
         decision, conclusion = conclude_further(*self._limited(check, CHECK_WORK))
-        self._work_left -= prices.ZONE_TRANSITION * decision.operations
+        self._work_left -= self._spend(decision)
         if conclusion.verdicts[0].outcome is not Outcome.HOLDS:
             return None
         change = self._shortened(change)
@@ -324,7 +350,7 @@ class _RemedySearch:
         decision = decide_unaudited(
             *self._limited(check, max(self._side_effect_work_left, MIN_SIDE_EFFECT_WORK))
         )
-        self._side_effect_work_left -= prices.ZONE_TRANSITION * decision.operations
+        self._side_effect_work_left -= self._spend(decision)
         return [
             claim_of(one.property)
             for one in decision.verdicts

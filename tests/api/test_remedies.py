@@ -46,6 +46,7 @@ from everyway import (
 )
 from everyway.answer import remedies
 from everyway.answer.answer import answer_of
+from everyway.answer.case import case_in
 from everyway.models import raft
 from everyway.reports.check_json import as_json
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
@@ -172,6 +173,17 @@ def test_only_a_failed_assertion_pays_for_the_remedy():
         with pytest.raises(CounterexampleFound) as failure:
             assertion(HEARTBEAT, two_lead, losses=4)
         assert "Holds with take_over from 5.1 to 10.2 s (now 5 s)." in failure.value.__notes__[-1]
+
+
+@pytest.mark.parametrize(
+    ("work", "is_enough"), [(0.05, False), (0.15, False), (remedies.QUICK_REMEDY_WORK, True)]
+)
+def test_after_a_quick_search_the_remedy_is_the_usual_one_or_is_left_open(work, is_enough, monkeypatch):
+    monkeypatch.setattr(remedies, "QUICK_REMEDY_WORK", work)
+    report = check(LEASE, stale_lease, partitions=1, deadlock=False)
+    trace = case_in(report, report.verdicts[0]).remedied(is_quick=True)
+    expected = ["Holds with expire from 14 to 28 s (now 10 s)."] if is_enough else []
+    assert ([one.text for one in trace.remedies], trace.has_untried_remedies) == (expected, not is_enough)
 
 
 def test_a_pass_draws_the_run_that_takes_longest():

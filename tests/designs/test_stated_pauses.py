@@ -12,6 +12,7 @@ from testkit.handover import Handover
 from testkit.outage_designs import Heartbeats
 
 from everyway import Protocol, Timing, assume, check, climb
+from everyway.answer import remedies
 from everyway.api.recheck import recheck_commands
 from everyway.explorer.provenance.stored_request import StoredRequest, current_words
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
@@ -107,6 +108,14 @@ def test_the_failure_gives_the_longest_safe_pause_and_how_to_exclude_pauses(asse
     with pytest.raises(CounterexampleFound, match=r"assume\(pauses=0\)") as raised:
         assertion(lease())
     assert [one.text for one in raised.value.trace.remedies] == ["Holds if pauses last at most 3.9 s."]
+
+
+def test_a_failure_says_how_to_search_longer_if_the_remedy_needs_more_work(monkeypatch):
+    monkeypatch.setattr(remedies, "QUICK_REMEDY_WORK", 0.01)
+    with pytest.raises(CounterexampleFound) as raised:
+        assert_holds(lease())
+    assert raised.value.trace.remedies == ()
+    assert raised.value.__notes__[-1].endswith("run `everyway check` on this model, without --quick.")
 
 
 @pytest.mark.parametrize(
