@@ -227,11 +227,11 @@ class NeverFinal(FailStop):
 
 
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
-def test_a_named_promise_is_checked_without_deadlocks(assertion):
-    assertion(NeverFinal(), "A stays primary")
-    for promises, options in [(None, {}), ("A stays primary", {"deadlock": True})]:
+def test_naming_a_promise_hides_no_deadlock_from_an_assertion(assertion):
+    assertion(NeverFinal(), "A stays primary", deadlock=False)
+    for promises in (None, "A stays primary"):
         with pytest.raises(CounterexampleFound, match="deadlock"):
-            assertion(NeverFinal(), promises, **options)
+            assertion(NeverFinal(), promises)
 
 
 def test_the_command_checks_a_named_promise_without_deadlocks():
