@@ -158,9 +158,8 @@ class MessageQueue(Server):
             for consumer in sorted(self._consumers - self.calls - {stored.avoids}):
                 counted = StoredMessage(stored.message, stored.deliveries + 1 if self._max_deliveries else 0)
                 yield evolve(self, waiting=self._pack(rest))._deliver(counted, consumer)
-                if (
-                    self._repeats_left
-                ):  # the original may overlap this delivery, or follow its acknowledgement
+                if self._repeats_left:
+                    # The original may overlap this delivery, or follow its acknowledgement.
                     repeat = StoredMessage(stored.message, is_repeat=True)
                     yield evolve(self, repeats_left=self._repeats_left - 1)._deliver(repeat, consumer)
 
@@ -221,9 +220,8 @@ class MessageQueue(Server):
         """Return the step to another state, in which each delivery has an open call and a timer."""
         busy = sorted(consumer for consumer, _ in after._held)
         running = tuple(PeerTimer(name, None if name in self.calls else self._visibility) for name in busy)
-        return Step(
-            evolve(after, calls=frozenset(busy)), tuple(sends), label, timers=TimerUpdate(running, trigger)
-        )
+        state = evolve(after, calls=frozenset(busy))
+        return Step(state, tuple(sends), label, timers=TimerUpdate(running, trigger))
 
     def _pack(self, messages: Iterable[StoredMessage]) -> Backlog:
         if self._is_ordered:
@@ -267,10 +265,13 @@ class MessageQueue(Server):
         return ["pending", "dead"]
 
     def __str__(self) -> str:
-        parts = {"pending": self.pending, "dead": self.dead}
-        return (
-            "; ".join(f"{name} {', '.join(map(shown, some))}" for name, some in parts.items() if some) or "-"
-        )
+        parts = {"pending": self._pack(self._unfinished), "dead": self._dead_letters}
+        texts = [
+            f"{name} {', '.join(_label_of(one.message) for one in self._unpack(backlog))}"
+            for name, backlog in parts.items()
+            if backlog
+        ]
+        return "; ".join(texts) or "-"
 
 
 def _content_of(message: Any) -> Any:
@@ -279,6 +280,12 @@ def _content_of(message: Any) -> Any:
         return message
     values = tuple(map(decode_value, (*message.args, *(value for _, value in message.named))))
     return values[0] if len(values) == 1 else values
+
+
+def _label_of(message: Any) -> str:
+    """Return a message as the label of a queue shows it: like promises, but a call without arguments by its name."""
+    has_no_arguments = isinstance(message, Request) and not (message.args or message.named)
+    return shown(message if has_no_arguments else _content_of(message))
 
 
 def queue(

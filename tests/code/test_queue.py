@@ -180,14 +180,22 @@ def test_equal_messages_that_are_sent_on_purpose_all_arrive():
     assert final_logs(logged(*"aaaa", repeats=0)) == {tuple("aaaa")}
 
 
+def with_endless_retry():
+    return model(sender=sender_of("a").retrying(), broker=queue("c", repeats=0), c=service(Inbox))
+
+
 @pytest.mark.parametrize(("copies", "most"), [(None, 4), (4, 5)])
-def test_the_copies_from_an_endless_retry_are_limited_and_the_report_says_so(copies, most):
-    protocol = model(sender=sender_of("a").retrying(), broker=queue("c", repeats=0), c=service(Inbox))
-    assert max(len(world["broker"].pending) for world in worlds_of(protocol, copies, losses="any")) == most
+def test_the_copies_from_an_endless_retry_are_limited(copies, most):
+    worlds = worlds_of(with_endless_retry(), copies, losses="any:sender")
+    assert max(len(world["broker"].pending) for world in worlds) == most
+
+
+@pytest.mark.parametrize(("losses", "is_stated"), [("3:sender", False), ("4:sender", True)])
+def test_the_report_states_the_limit_on_copies_once_it_is_reached(losses, is_stated):
     report = check(
-        protocol, always(lambda world: world["c"].seen <= {"a"}, name="p"), losses="any", copies=copies
+        with_endless_retry(), always(lambda world: world["c"].seen <= {"a"}, name="p"), losses=losses
     )
-    assert "requests-merged" in [finding.code for finding in report.findings]
+    assert any("equal messages in a queue" in finding.text for finding in report.findings) == is_stated
 
 
 @pytest.mark.parametrize(("copies", "most"), [(None, 2), (2, 3)])
@@ -240,9 +248,7 @@ def test_a_promise_about_one_of_two_equal_consumers_is_decided_without_symmetry(
         assert_violated(protocol, always(lambda world, name=name: not world[name].seen, name="p"), crashes=0)
 
 
-@pytest.mark.parametrize(
-    "seed", [1, 2, *(pytest.param(n, marks=pytest.mark.campaign) for n in range(3, 30))]
-)
+@pytest.mark.parametrize("seed", [1, 2, *(pytest.param(n, marks=pytest.mark.campaign) for n in range(3, 30))])
 def test_symmetry_merges_exactly_the_states_that_differ_in_the_names_of_consumers(seed):
     rng = random.Random(seed)
     options = {
@@ -272,6 +278,16 @@ def swapped(world):
 
     parts = {name: moved(getattr(world, name)) for name in ("states", "up", "mailboxes")}
     return evolve(world, clock=renamed(world.clock), **parts)
+
+
+def test_its_label_shows_the_arguments_of_each_call_or_else_its_name():
+    async def publish(broker):
+        await broker.handle("a")
+        await broker.flush()
+
+    protocol = model(sender=client(publish, broker="broker"), broker=queue("c"), c=Consumer())
+    labels = {str(world["broker"]) for world in worlds_of(protocol)}
+    assert labels == {"-", "pending a", "pending flush, a"}
 
 
 class Job(Message): ...
