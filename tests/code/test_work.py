@@ -78,6 +78,14 @@ def test_each_fault_pays_for_its_own_local_states_once():
     assert budget.left == pytest.approx((100 - budget.spent) / prices.CODE_FACTOR)
 
 
+def test_an_unfinished_search_pays_for_a_share_of_its_local_states_although_as_many_are_known():
+    budget = WorkBudget(100, prices.CODE_FACTOR)
+    budget.charge(Effort(code_states=100), (), (0,))
+    budget.charge(Effort(code_states=100), (), (1,), is_cut=True)
+    assert budget.code_work * prices.CODE_FACTOR == pytest.approx(125 * prices.CODE_STATE)
+    assert budget.known_code_states((), (1,)) == 100
+
+
 def test_a_check_that_runs_out_of_work_for_code_grants_no_pass(monkeypatch):
     monkeypatch.setattr(prices, "CODE_STATE", 1.0)
     checker = CachedChecker(Check.of(Sales(), [not_oversold], deadlock=False), tests_purity=False)

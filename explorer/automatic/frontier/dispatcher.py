@@ -144,8 +144,11 @@ class Dispatcher:
     def _task(self, request: Request, names: set[str]) -> Task | None:
         if (task := self.tasks.build(request, names, self._limits.seconds_left)) is None:
             return None
+        # After a bug there is no pass, and a full audit of production code would take all the work that is left.
+        skips_full_audit = self._limits.is_finishing and self._limits.budget.price_factor > 1
         return evolve(
             task,
+            samples_predicates=task.samples_predicates and not skips_full_audit,
             deadline=self._workers.worker_deadline(self._limits.deadline),
             max_cpu_seconds=self._limits.safety.check_seconds(request.expected_work),
             records_inputs=self.journal is not None,
@@ -183,7 +186,9 @@ class Dispatcher:
     def _charge(self, request: Request, result: CheckResult, *, is_recalled: bool) -> None:
         budget, config = self._limits.budget, request.config
         spent_before = budget.spent
-        work = budget.charge(result.effort, self._state.space.parameters_of(config), config)
+        work = budget.charge(
+            result.effort, self._state.space.parameters_of(config), config, is_cut=result.is_cut
+        )
         if request.bound and result.is_complete:
             # What exceeds its limit went into the waits beyond the bound.
             self._state.add_side_work(max(0.0, work - request.work))

@@ -141,7 +141,9 @@ class WorkBudget:
         self._observer_values |= other._observer_values
         self._new_code_states |= other._new_code_states
 
-    def charge(self, effort: Effort, parameters: Hashable, config: Configuration = ()) -> float:
+    def charge(
+        self, effort: Effort, parameters: Hashable, config: Configuration = (), *, is_cut: bool = False
+    ) -> float:
         """Add the work of a check of a configuration with some parameters; return the part that counts as ``used``."""
         building = 0.0 if parameters in self._moves else prices.CHECK_MODEL
         work = building + work_of(effort, self.known_moves(parameters))
@@ -152,7 +154,8 @@ class WorkBudget:
         self.overhead += effort.overhead
         if (new := effort.code_states - self.known_code_states(parameters, config)) > 0:
             self._new_code_states[parameters, config] += new
-            self.code_work += work_of_code(new)
+        least_new = round(prices.MIN_NEW_CODE_SHARE * effort.code_states) if is_cut else 0
+        self.code_work += work_of_code(max(new, least_new))
         return work
 
     def _new_observer_values(self, effort: Effort, parameters: Hashable) -> int:
