@@ -4,6 +4,7 @@ A call takes three steps: the caller sends a request, the callee runs it, and th
 stands at the second, because that is when the call takes effect. The other two steps are *silent*: they have no row,
 unless something came between. That is the case if the caller took another step while the answer was on its way, or if
 an unrelated row falls between the beginning and the end of a call to a process. Rows keep the numbers of their steps.
+A queue's delivery to a service is such a call too.
 """
 
 import itertools
@@ -56,6 +57,14 @@ def with_call_rows(trace: Trace, *, length: int) -> Trace:
     return evolve(trace, steps=tuple(steps), messages=tuple(messages), call_rows=rows)
 
 
+def with_named_arguments(trace: Trace) -> Trace:
+    """Return a trace for display that keeps all its rows, but writes the requests of production code as calls."""
+    if trace.call_rows or not has_only_calls(trace):
+        return trace
+    writer = RowWriter(trace, CallLog(trace), frozenset())
+    return evolve(trace, steps=tuple(evolve(step, short_story=writer.sentence(step)) for step in trace.steps))
+
+
 def _pinned_steps(trace: Trace) -> Iterator[int]:
     """Yield the steps that a report points at, or beside which it draws something."""
     yield from (*trace.all_marked, *trace.blamed, *trace.repeated[:1])
@@ -92,7 +101,23 @@ def _silent_steps(trace: Trace, log: CallLog, pinned: Collection[int]) -> frozen
             continue
         if all(map(is_told_elsewhere, log.ended_in(step.number))):
             silent.add(step.number)
-    return frozenset(silent)
+    return frozenset(silent).union(set(_silent_queue_steps(trace, log)).difference(pinned))
+
+
+def _silent_queue_steps(trace: Trace, log: CallLog) -> Iterator[int]:
+    """Yield the deliveries directly before a call of a service, and the acknowledgements directly after one."""
+    for call in log.calls:
+        is_delivery = trace.states[0][call.request.sender]._is_queue and not runs_tasks(
+            trace, call.request.to
+        )
+        if not is_delivery or trace.steps[call.begun_by - 1].is_fault:
+            continue
+        if call.request.sent_by == call.begun_by - 1:
+            yield call.request.sent_by
+        is_acknowledged = call.answer and call.answer.delivered_by == call.begun_by + 1
+        # The headline of a stuck run names its last step.
+        if is_acknowledged and hasattr(call.result, "value") and call.begun_by + 1 < len(trace.steps):
+            yield call.begun_by + 1
 
 
 def _polls(trace: Trace, step: TraceStep) -> bool:

@@ -91,12 +91,17 @@ class RowWriter:
 
     def _describe_call(self, call: RecordedCall) -> str:
         words = self._with_caller(call)
+        is_delivery = not runs_tasks(self._trace, call.request.sender)
+        if is_delivery and call.request.sent_by in self._silent:
+            words = self.sentence(self._trace.steps[call.request.sent_by - 1])
         if call not in self.whole:
             words += " begins"
         elif (outcome := self._outcome(call, "→")) != "→":
             words += f" {outcome}"
         if call.envelope.call is Call.FORGOTTEN and call.request.copy_of is None:
             words += ", no longer awaited"
+        elif is_delivery and call.answer and call.answer.delivered_by in self._silent:
+            words += ", acknowledged"
         return words
 
     def _outcome(self, call: RecordedCall, verb: str = "returns") -> str:
@@ -134,13 +139,16 @@ class RowWriter:
         return ""
 
     def _describe_other(self, step: TraceStep) -> str:
-        """Return the usual sentence of a step, with its requests written as calls."""
         answered = self._log.answered_in(step.number)
         if answered and not step.is_fault and not runs_tasks(self._trace, step.node):
             reaction = conjugate(step.action.label)
             return f"{answered.text} {format_answer(answered.result)}, and {step.node} {reaction}"
         if step.kind.effects.starts_node and not step.is_fault and runs_tasks(self._trace, step.node):
             return str(step.action.describe_event())
+        return self.sentence(step)
+
+    def sentence(self, step: TraceStep) -> str:
+        """Return the usual sentence of a step, with its requests written as calls."""
         action, start = step.action, self._trace.states[0]
         involved = filter(None, (action.envelope, *action.sent, *action.unsent, *action.held))
         pairs = [
@@ -148,6 +156,7 @@ class RowWriter:
             for envelope in involved
             if envelope.call is not Call.ANSWER
             for label in filter(None, (str(envelope.message), self._short_labels.get(str(envelope.message))))
+            if label not in self._trace.initial  # a node may have the name of a method
         ]
         return with_call_texts(step.description, pairs)
 

@@ -6,7 +6,6 @@ from typing import Any
 
 from everyway.counterexamples.values.expressions import shorten_value
 from everyway.language.message import Envelope
-from everyway.language.node import Server
 from everyway.language.world import World
 from everyway.support.naming import shown
 
@@ -19,8 +18,8 @@ def is_request_to_code(message: Any) -> bool:
 def format_call(request: Envelope, world: World) -> str:
     """Return the method of a request with its named arguments, such as "put(key=x, value=1)"."""
     callee, message = world[request.to], request.message
-    # A queue passes the call on, so the parameters are those of a process that has this function.
-    servers = [callee] if callee._runs() else world.nodes(Server)
+    # A queue passes the call on, so the parameters are those of its consumers.
+    servers = [callee, *(world[name] for name in sorted(getattr(callee, "_consumers", ())))]
     names = next(filter(None, (node._parameter_names(message.method) for node in servers)), ())
     arguments = (
         f"{name}={shorten_value(shown(value))}" if name else shorten_value(shown(value))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from attrs import frozen
@@ -82,7 +82,7 @@ def _advise_on_pauses(check: Check, verdicts: Iterable[Verdict]) -> Iterator[str
         )
 
 
-def advise_on_frontier(frontier: Frontier, leading: Break | None) -> list[str]:
+def advise_on_frontier(frontier: Frontier, leading: Break | None, model: Sequence[str]) -> list[str]:
     """Return the advice after an automatic search with a leading run. This may run small further checks."""
     lines = advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes])
     if not frontier.check.is_of_library_model:
@@ -92,9 +92,11 @@ def advise_on_frontier(frontier: Frontier, leading: Break | None) -> list[str]:
         lines += _advise_on_pauses(leading.check, [leading.verdict])
     if leading is not None and _assumes_endless_counter(leading):
         lines.append("if the counter has an end, check with only --max-states 100M")
-    lines += advise_on_size(frontier)
+    smaller = advise_on_size(frontier, model)
+    lines += smaller
     if frontier.open_cells and not frontier.mistakes:
-        lines.append(f"--within 10m, or one check for each open cell: {_describe_open_cells(frontier)}")
+        lead = "otherwise, search longer: " if smaller else ""
+        lines.append(f"{lead}--within 10m, or one check for each open cell: {_describe_open_cells(frontier)}")
     if frontier.outcome is Outcome.HOLDS:
         lines += describe_missed_bug(frontier.check)
     return lines

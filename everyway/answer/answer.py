@@ -231,9 +231,12 @@ class FrontierAnswer(Answer["Frontier"]):
     def _journal_notices(self) -> list[str]:
         return [self.result.journal_problem] if self.result.journal_problem else []
 
-    def advice(self, *, in_python: bool = False) -> list[str]:
-        """Return what a repair changes, and how to decide more. It always names options."""
-        return advise_on_frontier(self.result, next(iter(self.breaks), None))
+    def advice(self, *, in_python: bool = False, model: Sequence[str] = ()) -> list[str]:
+        """Return what a repair changes, and how to decide more. It always names options.
+
+        Given the arguments that name the ``model``, it includes commands.
+        """
+        return advise_on_frontier(self.result, next(iter(self.breaks), None), model)
 
     @property
     def is_worth_resuming(self) -> bool:

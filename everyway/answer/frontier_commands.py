@@ -49,7 +49,7 @@ def deciding_commands(frontier: Frontier, model: Sequence[str]) -> Iterator[str]
         bounded = _within_smallest_bound(frontier)
         for kind, promises in list(frontier.open_cells.items())[:1]:
             with suppress(UsageError):  # such as too many nodes for a partition, which the report states
-                yield _open_cell_command(_with_one_more_kind(bounded, kind), model, promises)
+                yield open_cell_command(_with_one_more_kind(bounded, kind), model, promises)
         return
     if exceeded:
         yield command_of(
@@ -136,7 +136,7 @@ def _gate(check: Check, model: Sequence[str], standings: Sequence[Standing]) -> 
     return command_of(check, model, names) if names else ""
 
 
-def _open_cell_command(check: Check, model: Sequence[str], promises: Sequence[str]) -> str:
+def open_cell_command(check: Check, model: Sequence[str], promises: Sequence[str]) -> str:
     """Return the single check of the first promise within its assumptions, with the others that share these."""
     system = check.system
     if isinstance(system, System) and system.has_outages:

@@ -7,24 +7,25 @@ from __future__ import annotations
 
 import copy
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING
 
 from attrs import evolve, frozen
 
 from everyway.explorer import Check, Limits
 from everyway.explorer.automatic.frontier.frontier import Ending
-from everyway.explorer.control.bottleneck import RESTRICT_PARTITIONS
 from everyway.explorer.control.check_limits import limiting_cpu
 from everyway.explorer.engine import Allowance, stopping_at_work
 from everyway.language import Faults, Node, NodeId, Protocol, System, at_most
 from everyway.language.action import Kind
 from everyway.language.faults import FAULTS
-from everyway.language.transition_system import runs_code
+from everyway.language.transition_system import fault_budgets, runs_code
 from everyway.support.naming import enumerated
 
+from .arguments import with_faults
 from .follow_up import MAX_STAGE_CPU_SECONDS, decide_unaudited, skipping_unfit_checks
-from .frontier_commands import blocking_check
+from .frontier_commands import blocking_check, open_cell_command
 
 if TYPE_CHECKING:
     from everyway.explorer.automatic.frontier.frontier import Frontier
@@ -48,19 +49,31 @@ class _Size:
     """The nodes that have received a message."""
 
 
-def advise_on_size(frontier: Frontier) -> list[str]:
-    """Return what makes an open cell smaller, if it is large. This runs several short searches."""
+def advise_on_size(frontier: Frontier, model: Sequence[str] = ()) -> list[str]:
+    """Return what makes an open cell smaller, if it is large. This runs several short searches.
+
+    Given the arguments that name the ``model``, the advice includes commands.
+    """
     is_hurried = frontier.ended_by not in (Ending.DONE, Ending.MAX_WORK)
     if is_hurried or frontier.states < MIN_STATES or not runs_code(frontier.check.system):
         return []
     with skipping_unfit_checks(), limiting_cpu(MAX_STAGE_CPU_SECONDS):
         if (check := blocking_check(frontier)) is not None:
-            return describe_smaller_designs(check, min(frontier.states, MAX_STATES), frontier.deadline)
+            promises = frontier.open_cells.get("partitions") or [prop.name for prop in check.properties]
+            command = partial(open_cell_command, model=model, promises=promises) if model else None
+            return describe_smaller_designs(
+                check, min(frontier.states, MAX_STATES), frontier.deadline, command
+            )
     return []
 
 
-def describe_smaller_designs(check: Check, max_states: int, deadline: float) -> list[str]:
-    """Return the best change that brings a check below ``max_states``; nothing if it is below that already."""
+def describe_smaller_designs(
+    check: Check, max_states: int, deadline: float, command: Callable[[Check], str] | None = None
+) -> list[str]:
+    """Return the best change that brings a check below ``max_states``; nothing if it is below that already.
+
+    ``command`` returns the command line of a smaller check.
+    """
     nodes = check.system.protocol.nodes()
     if not isinstance(nodes, Mapping):  # it has several initial states
         return []
@@ -70,12 +83,12 @@ def describe_smaller_designs(check: Check, max_states: int, deadline: float) -> 
         return []
     faults = [FAULTS[kind].plural for kind, budget in check.system.faults if budget and kind != "heals"]
     scope = f"under {enumerated(faults)}" if faults else "without faults"
-    remedy = (
-        _advise_on_omission(counter, whole, max_states)
-        or _advise_on_partitions(counter, whole)
-        or ". Use fewer requests, keys or values; a bug that needs more is then missed"
-    )
-    return [f"{scope} there are more than {whole.states:,} states{remedy}"]
+    size = f"{scope} there are more than {whole.states:,} states"
+    if omission := _advise_on_omission(counter, whole, max_states):
+        return [size + omission]
+    if small := dict(counter.isolating_each_node(whole)):
+        return list(_advise_on_partitions(check, small, size, command))
+    return [f"{size}. Use fewer requests, keys or values; a bug that needs more is then missed"]
 
 
 def _advise_on_omission(counter: _StateCounter, whole: _Size, max_states: int) -> str:
@@ -95,15 +108,22 @@ def _advise_on_omission(counter: _StateCounter, whole: _Size, max_states: int) -
     return f". Leave out {name} first: without faults, {sizes[name]:,} states of {before} remain; {warning}"
 
 
-def _advise_on_partitions(counter: _StateCounter, whole: _Size) -> str:
-    """Return a clause on the nodes that a partition can cut off within the limit."""
-    sizes = dict(counter.isolating_each_node(whole))
-    small = {name: size.states for name, size in sizes.items() if size is not None and size.is_complete}
-    if not small:
-        return ""
-    large = [name for name in sizes if name not in small]
-    others = f" other than {enumerated(large, 'or')}" if large else ""
-    return f", but at most {max(small.values()):,} if one node{others} is cut off: {RESTRICT_PARTITIONS}"
+def _advise_on_partitions(
+    check: Check, small: Mapping[NodeId, int], size: str, command: Callable[[Check], str] | None
+) -> Iterator[str]:
+    """Yield the advice to cut off one node at a time, and a command for each. ``small`` has their states."""
+    faults = fault_budgets(check.system)
+    options = [f"--partitions {faults.partitions.count}:{name}" for name in small]
+    yield (
+        f"cut off only {enumerated(list(small), 'or')}: {size}, but then at most {max(small.values()):,}. "
+        "Other partitions are not checked" + (":" if command else f". Use {enumerated(options, 'or')}")
+    )
+    if command:
+        yield from (command(with_faults(check, _isolating(faults, name))) for name in small)
+
+
+def _isolating(faults: Faults, name: NodeId) -> Faults:
+    return evolve(faults, partitions=at_most(faults.partitions.count, name))
 
 
 class _StateCounter:
@@ -126,13 +146,14 @@ class _StateCounter:
             if size is not None and size.is_complete and plain.receivers - {name} <= size.receivers:
                 yield name, size.states
 
-    def isolating_each_node(self, whole: _Size) -> Iterator[tuple[NodeId, _Size | None]]:
-        """Yield the size if a partition may cut off only one node, for each node that it may strike."""
+    def isolating_each_node(self, whole: _Size) -> Iterator[tuple[NodeId, int]]:
+        """Yield each node with the states if a partition may cut off only that node, if those are fewer."""
         faults = self._system.faults
         for name in self._nodes:
             if faults.partitions and self._system.may_strike("partitions", name):
-                restricted = evolve(faults, partitions=at_most(faults.partitions.count, name))
-                yield name, self.measure(whole.states, faults=restricted)
+                size = self.measure(whole.states, faults=_isolating(faults, name))
+                if size is not None and size.is_complete:
+                    yield name, size.states
 
     def measure(self, max_states: int, omitted: NodeId = "", faults: Faults | None = None) -> _Size | None:
         """Return the size of a variant; None if it is no valid model, or if no work or time is left."""

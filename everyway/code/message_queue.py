@@ -7,17 +7,17 @@ reduction requires.
 import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Any, NamedTuple, Self
+from typing import Any, Literal, NamedTuple, Self
 
 from attrs import evolve, field, frozen
 
+from everyway.inspection.places import argument_error
 from everyway.language import (
     Message,
     ModelError,
     Node,
     NodeId,
     Process,
-    UsageError,
     choice,
     did_you_mean,
     durable,
@@ -121,7 +121,7 @@ class MessageQueue(Server):
             return self._store(envelope)
         if isinstance(envelope.message, Failure):
             return self._take_back(envelope.sender, has_timed_out=False)
-        return self._step_to(self._without_delivery(envelope.sender), "delete it")
+        return self._step_to(self._without_delivery(envelope.sender), "mark it as acknowledged")
 
     def _store(self, envelope: Envelope) -> Step:
         sends = []
@@ -267,11 +267,11 @@ class MessageQueue(Server):
     def __str__(self) -> str:
         parts = {"pending": self._pack(self._unfinished), "dead": self._dead_letters}
         texts = [
-            f"{name} {', '.join(_label_of(one.message) for one in self._unpack(backlog))}"
+            f"{name} {', '.join(shown(one.message) for one in self._unpack(backlog))}"
             for name, backlog in parts.items()
             if backlog
         ]
-        return "; ".join(texts) or "-"
+        return "; ".join(texts) or "empty"
 
 
 def _content_of(message: Any) -> Any:
@@ -282,15 +282,9 @@ def _content_of(message: Any) -> Any:
     return values[0] if len(values) == 1 else values
 
 
-def _label_of(message: Any) -> str:
-    """Return a message as the label of a queue shows it: like promises, but a call without arguments by its name."""
-    has_no_arguments = isinstance(message, Request) and not (message.args or message.named)
-    return shown(message if has_no_arguments else _content_of(message))
-
-
 def queue(
     *consumers: NodeId,
-    max_deliveries: int | None = None,
+    max_deliveries: int | Literal["any"] = "any",
     visibility: float = 5,
     ordered: bool = False,
     repeats: int = 1,
@@ -314,7 +308,7 @@ def queue(
 
     Args:
         consumers: the names of the nodes that compete for the messages. Each gets one at a time.
-        max_deliveries: the number of failed deliveries that makes a message a dead letter.
+        max_deliveries: the number of failed deliveries that makes a message a dead letter, or ``"any"``.
         visibility: the seconds for which it waits for an answer.
         ordered: whether it delivers only the oldest message, so that a failing one blocks the rest.
         repeats: how often in a run it delivers a message twice without any fault.
@@ -323,36 +317,37 @@ def queue(
     Raises ``UsageError`` for an invalid argument.
     """
     _check_consumers(consumers)
-    if max_deliveries is not None and not (type(max_deliveries) is int and max_deliveries > 0):
-        raise UsageError(
-            f"queue(max_deliveries={max_deliveries!r}): give a positive integer, or None for no limit."
-        )
+    limit = None if max_deliveries == "any" else max_deliveries
+    if limit is not None and not (type(limit) is int and limit > 0):
+        raise argument_error(f'queue(max_deliveries={limit!r}): give a positive integer or "any".')
     if isinstance(visibility, bool) or not (
         isinstance(visibility, int | float) and 0 < visibility < math.inf
     ):
-        raise UsageError(f"queue(visibility={visibility!r}): give a positive number of seconds, such as 5.")
+        raise argument_error(
+            f"queue(visibility={visibility!r}): give a positive number of seconds, such as 5."
+        )
     if not isinstance(ordered, bool):
-        raise UsageError(f"queue(ordered={ordered!r}): give True or False.")
+        raise argument_error(f"queue(ordered={ordered!r}): give True or False.")
     for name, count in (("repeats", repeats), ("redrives", redrives)):
         if type(count) is not int or count < 0:
-            raise UsageError(f"queue({name}={count!r}): give 0 or a positive integer.")
-    if redrives and max_deliveries is None:
-        raise UsageError(
+            raise argument_error(f"queue({name}={count!r}): give 0 or a positive integer.")
+    if redrives and limit is None:
+        raise argument_error(
             f"queue(redrives={redrives}) has no dead letters to move back. Also give max_deliveries."
         )
-    return MessageQueue(frozenset(consumers), max_deliveries, float(visibility), ordered, repeats, redrives)
+    return MessageQueue(frozenset(consumers), limit, float(visibility), ordered, repeats, redrives)
 
 
 def _check_consumers(consumers: tuple[object, ...]) -> None:
     if not consumers:
-        raise UsageError("a queue needs the names of its consumers, such as queue('c1', 'c2').")
+        raise argument_error("a queue needs the names of its consumers, such as queue('c1', 'c2').")
     for name in consumers:
         if not isinstance(name, str) or not name:
             given = "a node" if isinstance(name, Node) else repr(name)
-            raise UsageError(
+            raise argument_error(
                 f"a queue takes the name of each consumer, such as queue('c1', 'c2'), not {given}."
             )
         if consumers.count(name) > 1:
-            raise UsageError(
+            raise argument_error(
                 f"a queue has the consumer '{name}' twice. For two deliveries at once, add a second consumer."
             )

@@ -9,8 +9,8 @@ from typing import Literal, NoReturn
 
 from attrs import frozen
 
-from everyway.inspection.places import calling_place
-from everyway.language import ModelError, UsageError
+from everyway.inspection.places import argument_error, calling_place
+from everyway.language import ModelError
 
 
 @frozen
@@ -22,7 +22,7 @@ class RetryPolicy:
 
     def __attrs_post_init__(self) -> None:
         if problem := _problem_with_limits(self.attempts, self.within):
-            raise UsageError(f"retrying cannot take {problem}")
+            raise argument_error(f"retrying cannot take {problem}")
 
 
 async def retry[T](

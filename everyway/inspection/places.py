@@ -1,5 +1,6 @@
 """Finds the line of the user's code that is responsible for an error or a call."""
 
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import wraps
@@ -9,7 +10,14 @@ from traceback import walk_tb
 from types import FrameType
 from typing import Any
 
-from everyway.support.errors import EverywayError, ModelError, Place, describe_failure, is_debugger_quit
+from everyway.support.errors import (
+    EverywayError,
+    ModelError,
+    Place,
+    UsageError,
+    describe_failure,
+    is_debugger_quit,
+)
 
 from .ownership import Owner, owner_of
 
@@ -124,6 +132,12 @@ def calling_place(frame: FrameType | None) -> Place | None:
             if owner_of(one.f_globals) is owner:
                 return place_of(one)
     return None
+
+
+def argument_error(text: str) -> UsageError:
+    """Return the error for an invalid argument, which starts with the line of the user's code that gave it."""
+    place = calling_place(sys._getframe())
+    return UsageError(f"{place}: {text}" if place else text, place=place)
 
 
 def calling_library(frame: FrameType | None) -> str:

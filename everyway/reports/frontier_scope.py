@@ -4,11 +4,13 @@ The default report has only what can hide a bug in this model. ``-v`` adds the r
 """
 
 import textwrap
+from collections.abc import Iterator
 
 from everyway.answer.answer import answer_of
 from everyway.answer.caveats import wording
 from everyway.explorer.automatic.frontier.frontier import Ending, Frontier, plural
 from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, SEARCH_BOUNDED
+from everyway.language.transition_system import initial_nodes
 from everyway.support.naming import enumerated
 
 from .frontier_table import legend
@@ -54,14 +56,24 @@ def scope_sections(frontier: Frontier, *, is_bound_in_title: bool, is_verbose: b
     sections["faults"] = list(exempt_nodes(frontier)) or impossible_faults(frontier)
     # An assumption is never cut. The reasons make room for it.
     if _count_lines(sections) > MAX_LINES:
-        absent = enumerated([plural(kind) for kind in frontier.impossible])
-        line = f"{absent} could not occur, so were not tested; -v says why"
-        sections["faults"] = [line] if impossible_faults(frontier) else []
+        sections["faults"] = list(_absent_faults(frontier)) if impossible_faults(frontier) else []
     if not frontier.scope.undecided:
         is_late = frontier.ended_by is Ending.MAX_SECONDS and not frontier.skipped_faults
         sections["not tried"] += [_TIME_WAS_UP] if is_late else []
         sections["also tried"] = list(also_tried(frontier))
     return sections
+
+
+def _absent_faults(frontier: Frontier) -> Iterator[str]:
+    """Yield which faults never occurred, without the reasons."""
+    kinds = list(frontier.impossible)
+    if "duplicates" in kinds and any(
+        node._is_queue for node in initial_nodes(frontier.check.system).values()
+    ):
+        kinds.remove("duplicates")
+        yield "a queue may deliver a message twice, but the network does not"
+    if kinds:
+        yield f"{enumerated([plural(kind) for kind in kinds])} could not occur, so were not tested; -v says why"
 
 
 def _count_lines(sections: dict[str, list[str]]) -> int:

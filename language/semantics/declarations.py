@@ -3,6 +3,7 @@
 import itertools
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
+from types import MethodType
 from typing import Any
 
 from everyway.inspection.places import about_member, member_place
@@ -86,6 +87,10 @@ def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node], copy_bound: in
             raise ModelError(f"{place}: a node's name must be a string such as 'P1', not {name!r}.")
         if not isinstance(node, Node) or type(node) is Node:
             hint = f" Write {node.__name__}(...)." if isinstance(node, type) else ""
+            if isinstance(node, MethodType) and isinstance(node.__self__, Node):
+                raise ModelError(
+                    f"{place} ends in .{node.__name__}, which is not called. Write .{node.__name__}()."
+                )
             raise ModelError(
                 f"{place} is a {type(node).__name__}, not an instance of a subclass of Node.{hint}"
             )

@@ -20,6 +20,7 @@ from everyway import (
     always,
     check,
     choice,
+    climb,
     durable,
     eventually_always,
     on,
@@ -28,6 +29,8 @@ from everyway.code import Queued, client, pick, process, queue, service
 from everyway.explorer import Exploration
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.renaming import rename_nodes
+from everyway.reports import frontier_scope
+from everyway.reports.wording import describe_limits
 from everyway.testing import assert_holds, assert_violated
 
 pytestmark = pytest.mark.all_rules
@@ -248,6 +251,16 @@ def test_a_promise_about_one_of_two_equal_consumers_is_decided_without_symmetry(
         assert_violated(protocol, always(lambda world, name=name: not world[name].seen, name="p"), crashes=0)
 
 
+def test_a_report_does_not_mention_a_symmetry_that_nobody_declared():
+    inboxes = dict.fromkeys("cd", service(Inbox))
+    protocol = model(sender=sender_of("a"), broker=queue("c", "d", repeats=0), **inboxes)
+    report = check(
+        protocol, eventually_always(lambda world: not world["broker"].pending, name="p"), crashes=0
+    )
+    assert report.statistics.asymmetry
+    assert "symmetry" not in " ".join(describe_limits(report))
+
+
 @pytest.mark.parametrize("seed", [1, 2, *(pytest.param(n, marks=pytest.mark.campaign) for n in range(3, 30))])
 def test_symmetry_merges_exactly_the_states_that_differ_in_the_names_of_consumers(seed):
     rng = random.Random(seed)
@@ -280,14 +293,14 @@ def swapped(world):
     return evolve(world, clock=renamed(world.clock), **parts)
 
 
-def test_its_label_shows_the_arguments_of_each_call_or_else_its_name():
+def test_its_label_shows_each_call():
     async def publish(broker):
         await broker.handle("a")
         await broker.flush()
 
     protocol = model(sender=client(publish, broker="broker"), broker=queue("c"), c=Consumer())
     labels = {str(world["broker"]) for world in worlds_of(protocol)}
-    assert labels == {"-", "pending a", "pending flush, a"}
+    assert labels == {"empty", "pending handle a", "pending flush, handle a"}
 
 
 class Job(Message): ...
@@ -356,8 +369,26 @@ def test_a_node_model_uses_it_with_its_own_messages(sender):
     ],
 )
 def test_invalid_arguments_are_refused(consumers, options, problem):
-    with pytest.raises(UsageError, match=problem):
+    with pytest.raises(UsageError, match=rf"^test_queue.py, line \d+: .*{problem}"):
         queue(*consumers, **options)
+
+
+def test_any_number_of_deliveries_is_the_default():
+    assert queue("c", max_deliveries="any") == queue("c") != queue("c", max_deliveries=1)
+
+
+def test_a_consumer_without_the_function_is_named():
+    with pytest.raises(ModelError, match=r"^node c: broker calls c\.handle, but there is no such function"):
+        worlds_of(model(sender=sender_of("a"), broker=queue("c"), c=process(send, broker="broker")))
+
+
+def test_a_report_says_that_the_queue_repeats_messages(monkeypatch):
+    monkeypatch.setattr(frontier_scope, "MAX_LINES", 0)
+    protocol = model(sender=sender_of("a"), broker=queue("c"), c=service(Inbox))
+    found = climb(protocol, always(lambda world: True, name="p"), quick=True, workers=1)
+    sections = frontier_scope.scope_sections(found, is_bound_in_title=False, is_verbose=False)
+    assert sections["faults"][0] == "a queue may deliver a message twice, but the network does not"
+    assert "duplicates" not in " ".join(sections["faults"])
 
 
 @pytest.mark.parametrize(

@@ -167,5 +167,12 @@ def test_a_clause_for_the_timeout_of_a_retrying_node_is_not_reported_as_unreacha
 @pytest.mark.parametrize("limits", [{"attempts": 0}, {"attempts": True}, {"within": "5s"}, {"within": 0}])
 def test_retrying_refuses_invalid_limits(limits):
     [(name, value)] = limits.items()
-    with pytest.raises(UsageError, match=f"retrying cannot take {name}={value!r}"):
+    with pytest.raises(UsageError, match=rf"^test_retry.py, line \d+: retrying cannot take {name}={value!r}"):
         process(sell, shop="shop").retrying(**limits)
+
+
+def test_retrying_without_parentheses_is_refused():
+    with pytest.raises(
+        ModelError, match=r"'shop' ends in .retrying, which is not called. Write .retrying\(\)"
+    ):
+        System(Nodes(lambda: {"shop": process(sell).retrying}))

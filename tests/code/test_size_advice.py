@@ -3,6 +3,7 @@
 import math
 
 import pytest
+from attrs import evolve
 from shop import Nodes
 
 from everyway import Faults, Outcome, System, always, at_most, climb
@@ -58,10 +59,21 @@ def test_the_only_client_stays_and_the_partition_is_restricted():
     model = design(stores=2, a=1)
     db, log, a = (states(model, partitions=at_most(1, name)) for name in ("db", "log", "a"))
     assert advice(model, a - 1, partitions=1) == [
-        f"under partitions there are more than {a - 1} states, but at most {max(db, log)} if one node other than a "
-        "is cut off: name the nodes that may be cut off, as in --partitions 1:NAME. "
-        "Other partitions are then not checked"
+        f"cut off only db or log: under partitions there are more than {a - 1} states, but then at most "
+        f"{max(db, log)}. Other partitions are not checked. Use --partitions 1:db or --partitions 1:log"
     ]
+
+
+def test_the_advice_on_partitions_has_a_command_for_each_node(monkeypatch):
+    model = design(stores=2, a=1)
+    monkeypatch.setattr(size_advice, "MIN_STATES", 1)
+    monkeypatch.setattr(size_advice, "MAX_STATES", states(model, partitions=at_most(1, "a")) - 1)
+    anything = always(lambda world: True, name="anything")
+    found = evolve(climb(model, anything, within=math.inf, max_work=0.01, workers=1), states=10_000)
+    first, *commands, last = answer_of(found).advice(model=["m.py"])
+    assert first.startswith("cut off only db or log: ")
+    assert commands == [f"everyway check m.py --partitions 1:{name} -p anything" for name in ("db", "log")]
+    assert last.startswith("otherwise, search longer: --within 10m")
 
 
 def test_a_design_without_such_a_change_is_told_to_use_less_data():

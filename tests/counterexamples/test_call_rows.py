@@ -7,7 +7,7 @@ from functools import partial
 from xml.etree import ElementTree
 
 import pytest
-from testkit.function_designs import Backfill, Busy, Inbox, Store
+from testkit.function_designs import Backfill, Busy, Inbox, SearchIndex, Store
 from testkit.random_cases import seeded
 from testkit.svg_boxes import words_of
 
@@ -95,8 +95,26 @@ def test_a_delivery_of_a_queue_has_a_row_and_so_has_its_end():
         " 12  consumer.handle(order=1) raises ValueError, and broker requeues it",
         " 13  broker delivers handle(order=1) to consumer (delivery 2)",
         " 15  consumer: ledger.remember(order=1) → no (:N)",
-        ">17  consumer.handle(order=1) returns, and broker deletes it",
+        ">17  consumer.handle(order=1) returns, and broker marks it as acknowledged",
     ]
+
+
+def test_a_delivery_to_a_service_has_one_row_unless_it_is_marked():
+    report = check(SearchIndex(), crashes=0)
+    trace = report.trace(report.shown())
+    assert rows_of(trace)[3:] == [
+        "  8  app: changes.apply(title=none) (:N)",
+        ">10  changes delivers apply(title=none) to index",
+        " 11  changes: index.apply(title=none), acknowledged",
+        ">14  changes delivers apply(title=lamp) to index   [title lamp]",
+        " 15  index.apply(title=lamp) returns, and changes marks it as acknowledged",
+    ]
+    assert [(one.step, one.note) for one in trace.setbacks] == [
+        (10, "After this step, the goal can still become true, but cannot stay true."),
+        (14, "This step makes the goal false again."),
+    ]
+    assert [row.number for row in lay_out_picture(trace).shown()] == numbers_in(text_of(trace))
+    assert ElementTree.fromstring(to_svg(trace)).tag.endswith("svg")
 
 
 class Tools:
@@ -164,7 +182,9 @@ def test_a_short_run_keeps_all_its_steps():
             return {"ann": client(write, store="store"), "store": service(Store())}
 
     report = check(Model(), always(lambda world: not world["store"].rows, name="p"), crashes=0)
-    assert numbers_in(text_of(report.trace(report.shown()))) == [1, 2]
+    text = text_of(report.trace(report.shown()))
+    assert numbers_in(text) == [1, 2]
+    assert "store receives put(key=x, value=1) from ann" in text
 
 
 def test_a_loop_shows_the_calls_that_poll_but_only_its_first_sleep():

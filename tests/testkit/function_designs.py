@@ -61,6 +61,40 @@ class Backfill(Protocol):
         return [reads_its_write]
 
 
+class Document:
+    def __init__(self):
+        self.title = None
+
+    def apply(self, title):
+        self.title = title
+
+
+async def create_and_delete(db, changes):
+    for title in ("lamp", None):
+        await db.apply(title)
+        await changes.apply(title)
+
+
+@eventually_always
+def in_sync(world):
+    return world["index"].title == world["db"].title
+
+
+class SearchIndex(Protocol):
+    """The queue delivers the deletion first, and the creation then restores the document."""
+
+    def nodes(self):
+        return {
+            "app": client(create_and_delete, db="db", changes="changes"),
+            "db": service(Document),
+            "changes": queue("index", repeats=0),
+            "index": service(Document),
+        }
+
+    def promises(self):
+        return [in_sync]
+
+
 class Ledger:
     def __init__(self):
         self.seen, self.booked = set(), set()

@@ -16,6 +16,7 @@ from everyway.explorer.decide.after_faults import AFTER_FAULTS, describe_obstacl
 from everyway.explorer.growth.parts import MIN_SIZES, Growth
 from everyway.explorer.growth.probe import probe_growth, with_room_for_jumps
 from everyway.explorer.verdict import Verdict, weakest
+from everyway.language.transition_system import runs_code
 
 HURRIED_PROBE_SECONDS = 1.0
 _HURRIED = (Ending.MAX_SECONDS, Ending.INTERRUPT)
@@ -41,6 +42,8 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
 
 def _obstacle_after_faults(evidence: Evidence, config: Configuration) -> str:
     """Return a clause on what has kept the search after the last fault from confirming progress, if anything has."""
+    if runs_code(evidence.check_at(config).system):
+        return ""  # that search never applies to calls, so no change of the design would help
     names = open_promises(evidence, config) | unfollowed_promises(evidence, config)
     for name, prop in evidence.properties.items() if config != evidence.space.default else ():
         if name in names and prop.kind in REPAIRABLE and not has_stalled(evidence, name, config):
@@ -135,6 +138,8 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
         return with_room_for_jumps(in_search, evidence.check_at(config).system)
     if in_search is not None and not in_search.is_message_count and in_search.values < MIN_SIZES:
         in_search = None
+    if in_search is not None and in_search.is_message_count and runs_code(evidence.check_at(config).system):
+        in_search = None  # abandoned requests accumulate during a search, but only up to their limit
     # A random run ignores time bounds, and takes too long for each fault.
     if evidence.time_mode.is_timed:  # a counter of ticks rises throughout a search that ends before it wraps
         return in_search if in_search is not None and in_search.is_message_count else None
