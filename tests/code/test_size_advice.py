@@ -6,12 +6,14 @@ import pytest
 from attrs import evolve
 from shop import Nodes
 
-from everyway import Faults, Outcome, System, always, at_most, climb
+from everyway import Faults, Outcome, System, always, at_most, climb, eventually
 from everyway.answer import size_advice
 from everyway.answer.answer import answer_of
 from everyway.answer.size_advice import describe_smaller_designs
 from everyway.code import client, retry, service
 from everyway.explorer import Check, Exploration
+from everyway.explorer.automatic.frontier.results import undecided
+from everyway.explorer.growth.parts import Growth
 
 pytestmark = pytest.mark.slow
 
@@ -97,3 +99,17 @@ def test_an_undecided_search_gives_the_advice(monkeypatch):
         "under partitions there are more than 100 states. Leave out b first: without faults, "
         f"{states(design(a=1, c=1))} states of more than 100 remain; a bug that needs it is then missed"
     )
+
+
+def test_the_reason_for_an_open_cell_names_no_growth_of_requests_and_no_other_method(monkeypatch):
+    why_undecided = undecided.why_undecided
+
+    def after_a_guess(search, config):
+        search.evidence.cut.add(config)
+        search.history.growth[config] = Growth("the messages from a to db", 9, "8", is_message_count=True)
+        return why_undecided(search, config)
+
+    monkeypatch.setattr("everyway.explorer.automatic.frontier.results.merging.why_undecided", after_a_guess)
+    ends = eventually(lambda world: world["a"].results["write"] is not ..., name="ends")
+    found = climb(design(a=1), ends, within=math.inf, max_work=0.001, workers=1)
+    assert set(found.undecided_reasons.values()) == {"the search ended before a complete check"}
