@@ -16,7 +16,7 @@ from everyway.explorer.executors.pool import Job, Workers
 from .agenda import Agenda
 from .checks.result import CheckResult
 from .checks.tasks import ABORT_AFTER_SECONDS, Task, TaskFailure, run
-from .checks.work import WORK_AFTER_BUG, CodeLimit
+from .checks.work import CodeLimit
 from .ending import ClimbLimits
 from .planning.plan import Plan
 from .planning.requests import SAMPLE_WORK, Request
@@ -205,9 +205,13 @@ class Dispatcher:
     # Cancelling checks.
 
     def postpone_long_checks(self) -> None:
-        """Return the running checks to the agenda, unless all are samples and need little work for production code."""
-        has_slow_samples = len(self._running) * self._expected_code_work > WORK_AFTER_BUG
-        if has_slow_samples or not all(check.request.is_sample for check in self._running):
+        """Return the running checks to the agenda, unless all are samples of a model without production code.
+
+        The work of such code is limited only by the budget that was left when the sample was submitted.
+        """
+        if self._limits.budget.price_factor > 1 or not all(
+            check.request.is_sample for check in self._running
+        ):
             cancelled = [check.request for check in self._running]
             self._state.history.started.difference_update(cancelled)
             self._agenda.waiting.extendleft(reversed(cancelled))
