@@ -15,6 +15,12 @@ from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.safeguards.audit import engine_fault
 from everyway.language import EverywayError, ModelError, UsageError
 from everyway.language.transition_system import has_parts, runs_code
+lazy from everyway.explorer.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
+lazy from everyway.explorer.automatic.frontier.checks.shared_tables import (
+    SharedTableEngine,
+    SharedTableSearch,
+)
+lazy from everyway.explorer.automatic.frontier.checks.work import CodeLimit
 
 MIN_STATES, MAX_STATES = 50_000, 2_000_000
 """A further search may visit as many states as the check that it explains, within this range."""
@@ -63,6 +69,16 @@ def decide_further(
 def decide_unaudited(check: Check, allowance: Allowance) -> Decision[Explored]:
     """Decide a further check whose passes are not reported, or are confirmed by ``conclude_further``."""
     return decide(check, PORTFOLIO, allowance, audit_extent=AuditExtent.NONE)
+
+
+def search_code(check: Check, limit: CodeLimit) -> SharedTableSearch:
+    """Search without an audit, on the engine of the automatic search, which counts the work of production code."""
+    system = check.system
+    engine = SharedTableEngine(
+        system, system.faults, None, UNLIMITED_WIDTH, 0, counts_evaluations=False, code_limit=limit
+    )
+    allowance = Allowance(limit.max_work, is_one_of_many=True)
+    return decide(check, engine, allowance, audit_extent=AuditExtent.NONE, is_engine_metered=True).search
 
 
 def conclude_further(check: Check, allowance: Allowance) -> tuple[Decision[Explored], Conclusion]:

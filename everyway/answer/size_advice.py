@@ -14,9 +14,10 @@ from typing import TYPE_CHECKING
 from attrs import evolve, frozen
 
 from everyway.explorer import Check, Limits
+from everyway.explorer.automatic.frontier.checks.work import CodeLimit, work_of, work_of_code
 from everyway.explorer.automatic.frontier.frontier import Ending
+from everyway.explorer.control import prices
 from everyway.explorer.control.check_limits import limiting_cpu
-from everyway.explorer.engine import Allowance, stopping_at_work
 from everyway.language import Faults, Node, NodeId, Protocol, System, at_most
 from everyway.language.action import Kind
 from everyway.language.faults import FAULTS
@@ -24,17 +25,17 @@ from everyway.language.transition_system import fault_budgets, runs_code
 from everyway.support.naming import enumerated
 
 from .arguments import with_faults
-from .follow_up import MAX_STAGE_CPU_SECONDS, decide_unaudited, skipping_unfit_checks
+from .follow_up import MAX_STAGE_CPU_SECONDS, search_code, skipping_unfit_checks
 from .frontier_commands import blocking_check, open_cell_command
 
 if TYPE_CHECKING:
+    from everyway.explorer.automatic.frontier.checks.shared_tables import SharedTableSearch
     from everyway.explorer.automatic.frontier.frontier import Frontier
 
 MIN_STATES, MAX_STATES = 2_000, 100_000
 """Each search may visit as many states as the automatic search has, within this range."""
-MAX_WORK = 6.0
-"""The limit of each search. None starts once all together have done ``MAX_TOTAL_WORK``."""
-MAX_TOTAL_WORK = 12.0
+MAX_WORK, MAX_TOTAL_WORK = 2.5, 8.0
+"""The limits of each search and of all together, at the prices of production code."""
 MIN_GAIN = 2
 """A node is worth leaving out only if that divides the states by at least this."""
 
@@ -133,7 +134,9 @@ class _StateCounter:
         self._check, self._nodes, self._deadline = check, nodes, deadline
         self._system: System = check.system
         self.has_faults = any(budget for _, budget in self._system.faults)
-        self._work = 0.0
+        self._work_left = MAX_TOTAL_WORK
+        self._known_code_states = 0
+        """The most local states of production code in a search without faults. So many count as cached."""
 
     def without_each_node(self, plain: _Size) -> Iterator[tuple[NodeId, int]]:
         """Yield each node that the design can do without, and its states without that node and without faults.
@@ -158,21 +161,29 @@ class _StateCounter:
     def measure(self, max_states: int, omitted: NodeId = "", faults: Faults | None = None) -> _Size | None:
         """Return the size of a variant; None if it is no valid model, or if no work or time is left."""
         seconds = self._deadline - time.monotonic()
-        if self._work >= MAX_TOTAL_WORK or seconds <= 0:
+        if self._work_left <= 0 or seconds <= 0:
             return None
         nodes = {name: node for name, node in self._nodes.items() if name != omitted}
         budgets = self._system.faults if faults is None else faults
         limits = Limits(max_states=max_states, max_seconds=seconds, max_memory=self._check.limits.max_memory)
-        allowance = Allowance(MAX_WORK, reason_to_stop=stopping_at_work(MAX_WORK), is_one_of_many=True)
         with skipping_unfit_checks():
             protocol = _with_nodes(self._system.protocol, nodes)
             system = self._system.replace(protocol=protocol, faults=budgets)
-            search = decide_unaudited(Check(system, limits=limits, symmetry=False), allowance).search
+            search = self._search(Check(system, limits=limits, symmetry=False))
             statistics = search.statistics
-            self._work += statistics.work
             receivers = frozenset(one.node for one in statistics.action_counts if one.kind is Kind.DELIVERY)
             return _Size(statistics.states, search.is_complete, receivers)
         return None
+
+    def _search(self, check: Check) -> SharedTableSearch:
+        """Search a variant within the work that is left, and count its work."""
+        system, known = check.system, self._known_code_states
+        search = search_code(check, CodeLimit(min(MAX_WORK, self._work_left) / prices.CODE_FACTOR, known))
+        effort = search.final_effort
+        self._work_left -= prices.CODE_FACTOR * (work_of(effort) + work_of_code(effort.code_states - known))
+        if not any(budget for _, budget in system.faults):
+            self._known_code_states = max(known, effort.code_states)
+        return search
 
 
 def _with_nodes(protocol: Protocol, nodes: Mapping[NodeId, Node]) -> Protocol:

@@ -13,6 +13,7 @@ from everyway.answer.size_advice import describe_smaller_designs
 from everyway.code import client, retry, service
 from everyway.explorer import Check, Exploration
 from everyway.explorer.automatic.frontier.results import undecided
+from everyway.explorer.control import prices
 from everyway.explorer.growth.parts import Growth
 
 pytestmark = pytest.mark.slow
@@ -113,3 +114,11 @@ def test_the_reason_for_an_open_cell_names_no_growth_of_requests_and_no_other_me
     ends = eventually(lambda world: world["a"].results["write"] is not ..., name="ends")
     found = climb(design(a=1), ends, within=math.inf, max_work=0.001, workers=1)
     assert set(found.undecided_reasons.values()) == {"the search ended before a complete check"}
+
+
+def test_slow_code_ends_the_searches_before_their_limit_on_states(monkeypatch):
+    model = design(a=1, b=3, c=1)
+    assert advice(model, states(model) + 1, crashes=0) == []
+    monkeypatch.setattr(prices, "CODE_STATE", size_advice.MAX_TOTAL_WORK)
+    [text] = advice(model, states(model) + 1, crashes=0)
+    assert text.endswith("Use fewer requests, keys or values; a bug that needs more is then missed")
