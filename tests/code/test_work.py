@@ -3,6 +3,7 @@
 import pytest
 from attrs import evolve, frozen
 from shop import Shop
+from testkit.planning import keep_stages, set_limits
 
 from everyway import Faults, Outcome, Protocol, System, always, climb, possible
 from everyway.api import recheck
@@ -10,7 +11,8 @@ from everyway.code import client, process, service
 from everyway.code.clean_replay import CleanReplay
 from everyway.explorer import Check, Exploration
 from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
-from everyway.explorer.automatic.frontier.checks.work import CodeLimit, Effort, WorkBudget
+from everyway.explorer.automatic.frontier.checks.work import WORK_AFTER_BUG, CodeLimit, Effort, WorkBudget
+from everyway.explorer.automatic.frontier.dispatcher import Dispatcher
 from everyway.explorer.control import prices
 from everyway.explorer.decide import decide
 from everyway.explorer.portfolio import PORTFOLIO
@@ -156,3 +158,36 @@ def test_a_command_is_not_tried_if_its_code_alone_takes_longer_than_the_limit():
         recheck.finding_again(evolve(found, code_work=2 * recheck.RECHECK_WORK), sampled, float("inf"))
         is None
     )
+
+
+def quick_checks(monkeypatch, promises, **options):
+    """Run a quick search; return its result, and the stage, faults and task of each check."""
+    checks, take_result = [], Dispatcher.take_result
+
+    def record(self):
+        task = self._running[0].job.task
+        checks.append((self._plan.stage, {kind for kind, budget in task.faults if budget}, task))
+        take_result(self)
+
+    monkeypatch.setattr(Dispatcher, "take_result", record)
+    return climb(Sales(times=1), promises, quick=True, workers=1, **options), checks
+
+
+def test_the_samples_that_were_queued_before_a_bug_get_only_the_work_that_is_left_after_it(monkeypatch):
+    keep_stages(monkeypatch, "single faults")
+    all_up = always(lambda world: all(world.up), name="all up")
+    found, checks = quick_checks(monkeypatch, [all_up, not_oversold], max_work=100, stop_at_bug=True)
+    [limit] = [task.code_limit.max_work for _, faults, task in checks if "partitions" in faults]
+    assert found.outcome is Outcome.VIOLATED
+    assert limit <= WORK_AFTER_BUG
+
+
+@pytest.mark.slow
+@pytest.mark.campaign
+@pytest.mark.parametrize(("is_slow", "stage"), [(False, "pairs of faults"), (True, "more faults")])
+def test_pairs_with_an_open_cell_of_slow_code_follow_the_table(is_slow, stage, monkeypatch):
+    keep_stages(monkeypatch, "single faults", "pairs of faults", "the table", "more faults")
+    set_limits(monkeypatch, SAMPLE_WIDTH=2, _has_slow_code=lambda *_: is_slow)
+    found, checks = quick_checks(monkeypatch, [not_oversold], max_work=100)
+    assert found.outcome is Outcome.HOLDS
+    assert next(name for name, faults, _ in checks if faults >= {"losses", "partitions"}) == stage

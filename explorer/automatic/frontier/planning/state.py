@@ -93,6 +93,8 @@ class PlanState:
         """Whether the model has too many states for a sample even without faults."""
         self.has_sampled_single_faults = False
         self.has_sampled_all = False
+        self.postponed_pairs: list[Configuration] = []
+        """The pairs of faults that are sampled only once the cells that a pass needs are decided."""
 
         # Written by stages/rounds.py.
         self.has_sampled_rounds = False
@@ -149,8 +151,9 @@ class PlanState:
         return self.scale * (work or CELL_WORK) if self.is_large else self.slice
 
     def set_slice(self, work: float) -> None:
-        """Set the slice from the work that some cheap checks have taken."""
-        self.slice = min(max(work, MIN_SLICE_WORK), MAX_SLICE_WORK)
+        """Set the slice from the work that some cheap checks have taken. A quick search of code gets less."""
+        factor = self.budget.price_factor if self.is_quick else 1.0
+        self.slice = max(min(work, MAX_SLICE_WORK) / factor, MIN_SLICE_WORK)
 
     def begin_pass(self, scale: int) -> None:
         """Scale all limits for the next pass of the plan."""

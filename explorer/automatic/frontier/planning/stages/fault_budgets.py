@@ -10,8 +10,10 @@ from everyway.explorer.automatic.frontier.knowledge.implications import is_held,
 from everyway.explorer.automatic.frontier.planning.requests import Batches, Request
 from everyway.explorer.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState, explicit
 from everyway.explorer.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
+from everyway.explorer.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.invariants.machinery.property import PropertyKind
 
+from .samples import samples_by_rank
 from .sizes import complete_samples
 
 MAX_BORDER = 200
@@ -72,7 +74,18 @@ def _remove_limits(state: PlanState) -> Batches:
         space.with_any([axis.name for axis in axes if space.alone(axis, ANY) in held])
         for held in state.evidence.held.values()
     ]
+    if state.is_quick and state.budget.price_factor > 1:
+        together = [config for config in together if _has_cheap_parts(state, config)]
     yield explicit(together, state.slice)
+
+
+def _has_cheap_parts(state: PlanState, config: Configuration) -> bool:
+    """Return whether each explicit check with fewer faults has taken only a fraction of a slice."""
+    return all(
+        EXPECTED_GROWTH * work_of(result.effort, result.effort.moves) <= state.slice
+        for other, result in state.history.explicit.items()
+        if is_below(other, config)
+    )
 
 
 def _exceed_assumptions(state: PlanState) -> Batches:
@@ -92,6 +105,7 @@ def _exceed_assumptions(state: PlanState) -> Batches:
 
 def raise_budgets(state: PlanState) -> Batches:
     """Try any number of each fault. Then decide 2, 3, 6, 12 and so on while that is cheap, and otherwise try two."""
+    yield from state.for_slices(1, samples_by_rank(state, state.postponed_pairs))
     yield from _remove_limits(state)
     yield from state.for_slices(1.5, _raise_while_cheap(state))
     yield from state.for_slices(1, complete_samples(state, only_table=True))

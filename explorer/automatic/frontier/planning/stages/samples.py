@@ -17,12 +17,14 @@ from everyway.explorer.automatic.frontier.planning.requests import Batches, Requ
 from everyway.explorer.automatic.frontier.planning.state import (
     BATCH_SIZE,
     CELL_WORK,
+    MAX_SLICE_WORK,
     MIN_SLICE_WORK,
     PlanState,
     explicit,
 )
 from everyway.explorer.automatic.frontier.space.axes import MAX_INCREASE
 from everyway.explorer.automatic.frontier.space.configurations import Configuration, is_unlimited
+from everyway.explorer.control import prices
 from everyway.language.semantics.time_mode import TimeMode
 
 from .bounds import cover_samples, raise_far
@@ -60,9 +62,19 @@ def sample_single_faults(state: PlanState) -> Batches:
 
 
 def sample_pairs(state: PlanState) -> Batches:
-    """Sample each pair of faults."""
-    pairs = itertools.combinations_with_replacement(state.singles, 2)
-    yield from samples_by_rank(state, itertools.starmap(state.space.combined, pairs))
+    """Sample each pair of faults. A quick search postpones those that would take the work of an open cell."""
+    slow = {cell for cell in state.needed_cells if state.is_quick and _has_slow_code(state, cell)}
+    pairs = list(itertools.combinations_with_replacement(state.singles, 2))
+    state.postponed_pairs = [state.space.combined(*pair) for pair in pairs if not slow.isdisjoint(pair)]
+    yield from samples_by_rank(
+        state, [state.space.combined(*pair) for pair in pairs if slow.isdisjoint(pair)]
+    )
+
+
+def _has_slow_code(state: PlanState, config: Configuration) -> bool:
+    """Return whether the local states of production code in a configuration have cost more than the largest slice."""
+    known = state.budget.known_code_states(state.space.parameters_of(config), config)
+    return prices.CODE_STATE * known > MAX_SLICE_WORK
 
 
 def sample_two_copies(state: PlanState) -> Batches:
