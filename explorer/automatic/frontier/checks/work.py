@@ -4,14 +4,16 @@ Work is computed from the counts of each check, never from a clock or from the c
 ``explorer/control/prices.py`` has the prices.
 """
 
+from __future__ import annotations
+
 import math
 from collections import Counter
 from collections.abc import Hashable
 
 from attrs import define, evolve, field, frozen
 
-from everyway.explorer.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.control import prices
+lazy from everyway.explorer.automatic.frontier.space.configurations import Configuration, is_below
 
 DEFAULT_WORK = 100.0
 """The budget of ``everyway check`` without ``--within``. Only the plan of a large model needs all of it."""
