@@ -28,5 +28,5 @@ def test_each_field_is_written_by_the_module_that_its_comment_names():
         elif line.startswith("def "):
             writer = None
         elif writer and line.startswith("self."):
-            declared[line.split()[0].removeprefix("self.")] = {writer}
+            declared[line.split()[0].removeprefix("self.").removesuffix(":")] = {writer}
     assert writers == declared
