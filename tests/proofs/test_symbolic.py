@@ -153,6 +153,7 @@ def test_what_is_proved_holds_in_every_state() -> None:
     assert len(found) == 2
 
 
+@pytest.mark.overpriced("a link with thousands of messages stays in the kernel")
 def test_a_saturated_message_counter_does_not_prove_a_property() -> None:
     # Three copies of a message can be in flight after enough steps, which exceeds the cap of the counters.
     rules = (

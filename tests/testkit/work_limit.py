@@ -65,15 +65,10 @@ def counting_work():
 @contextmanager
 def limiting_work(item):
     """Record the work of a test, and fail the test if that is too much."""
-    from everyway.explorer.control import prices
-
-    usual_prices = dict(vars(prices))
     with counting_work() as meter:
         yield
-    if vars(prices) != usual_prices:  # the test has changed the unit
-        return
     item.user_properties.append(("work", round(meter.work, 2)))
-    if meter.work > MAX_WORK and not item.get_closest_marker("campaign"):
+    if meter.work > MAX_WORK and not any(map(item.get_closest_marker, ("campaign", "overpriced"))):
         pytest.fail(
             f"the searches of this test took {meter.work:.1f} units of work, and the limit is {MAX_WORK}. "
             "Use a smaller model or a smaller max_work, or give the test the mark 'campaign'.",
