@@ -64,6 +64,9 @@ def test_large_check():
 def test_automatic_search():
     climb("2pc", max_work=0.2, workers=1)
 
+def test_with_a_time_limit():
+    climb("2pc", max_work=0.2, within=10, workers=1)
+
 @pytest.mark.campaign
 def test_in_the_campaign():
     climb("2pc", max_work=0.2, workers=1)
@@ -151,7 +154,8 @@ def test_the_shards_divide_the_campaign_evenly(run):
 
 def test_only_a_test_of_the_campaign_may_exceed_the_limit_on_work(run):
     output = run({"test_other.py": SEARCHES}, "tests/test_other.py", exit_code=1)
-    assert passed(output) == ["test_other.py::test_small_check", "test_other.py::test_in_the_campaign"]
+    names = ["test_small_check", "test_with_a_time_limit", "test_in_the_campaign"]
+    assert passed(output) == [f"test_other.py::{name}" for name in names]
     assert output.count("units of work, and the limit is 0.1.") == 2
 
 
