@@ -20,7 +20,7 @@ MAX_WORK = 10_000
 
 
 def find_last_write(trace: Trace, prospects: Prospects, *, after: int | None) -> Setback | None:
-    """Return the write that ends the work on the ``subjects`` of a run, or else the first that is known to be too late.
+    """Return the last write that names a ``subject`` of a run, or else the first that is known to be too late.
 
     Its note has no full stop, because a proviso may follow.
 
@@ -58,7 +58,7 @@ def _last_on_subjects(
     last = max(filter(subjects_of, writes), key=depth, default=None)
     with suppress(*UNKNOWN_OUTCOME):
         if last is not None and not prospects.can_reach_goal(trace.states[last]):
-            note = f"The work on {enumerated(subjects_of(last))} ends here. After this step, the goal is unreachable"
+            note = f"This call has {enumerated(subjects_of(last))}. After it, the goal is unreachable"
             return Setback(last, SetbackKind.NO_RETURN, note)
     return None
 

@@ -87,7 +87,7 @@ def setbacks_of(trace):
 
 ACKNOWLEDGEMENT = (
     "broker receives answer None from consumer and marks it as acknowledged",
-    "The work on order = 1 ends here. After this step, the goal is unreachable.",
+    "This call has order = 1. After it, the goal is unreachable.",
 )
 
 
