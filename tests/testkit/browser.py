@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import time
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
 
@@ -29,6 +30,10 @@ OPTIONS = (
     "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess",
 )
 KEYS = {"ArrowLeft": 37, "ArrowRight": 39, "Home": 36, "End": 35, "Escape": 27, "Tab": 9, "Enter": 13}
+
+
+class ProtocolError(RuntimeError):
+    """Chromium could not carry out a command, for example because the page was being replaced."""
 
 
 class Chromium:
@@ -147,7 +152,7 @@ class Browser:
             elif answer.get("method") == "Log.entryAdded":
                 self.errors.append(answer["params"]["entry"]["text"])
         if "error" in answer:
-            raise RuntimeError(f"{method}: {answer['error']['message']}")
+            raise ProtocolError(f"{method}: {answer['error']['message']}")
         result: dict[str, Any] = answer["result"]
         return result
 
@@ -160,11 +165,7 @@ class Browser:
         """Open a page, and wait until it shows something."""
         self.send("Page.navigate", url=f"file://{address}" if isinstance(address, Path) else address)
         is_drawn = "!!document.querySelector('h1') && !document.querySelector('#head:empty')"
-        for _ in range(200):
-            if self(f"document.readyState === 'complete' && {is_drawn}"):
-                return
-            time.sleep(0.05)
-        raise RuntimeError(f"nothing to see at {address}: {self.errors}")
+        self.wait_for(f"document.readyState === 'complete' && {is_drawn}")
 
     def __call__(self, expression: str) -> Any:
         """Return the value of a JavaScript expression."""
@@ -202,8 +203,14 @@ class Browser:
         pytest.fail(f"never true: {what or is_done}; errors: {self.errors}")
 
     def wait_for(self, condition: str) -> None:
-        """Wait until a JavaScript expression is true."""
-        self.wait_until(lambda: self(condition), condition)
+        """Wait until a JavaScript expression is true. It has no value while one document replaces another."""
+
+        def is_true() -> object:
+            with suppress(ProtocolError):
+                return self(condition)
+            return False
+
+        self.wait_until(is_true, condition)
 
     def is_in_view(self, selector: str) -> bool:
         """Return whether the first element of a selector is in the window from top to bottom, and not covered."""
@@ -239,7 +246,8 @@ class Browser:
 
     def reload(self) -> None:
         """Reload the page, and wait until it shows something."""
-        self("window.isOld = true; location.reload()")
+        self("window.isOld = true")
+        self.send("Page.reload")
         self.wait_for("!window.isOld && !!document.querySelector('#head h1')")
 
     def text(self, selector: str) -> str:
