@@ -61,41 +61,6 @@ def _frozen_heap(request):
     gc.unfreeze()
 
 
-PARTIAL_FOLDERS = (
-    "api",
-    "automatic",
-    "cli",
-    "code",
-    "counterexamples",
-    "executors",
-    "explorer",
-    "invariants",
-    "language",
-    "oracle",
-    "pytest_plugin",
-    "reports",
-)
-"""Their tests run below the rules for whole designs, except in the modules with the mark ``all_rules``."""
-FOLDERS_WITH_NAMED_FAULTS = ("claims", "compat", "models", "proofs", "published")
-"""Their tests state what holds under exactly the faults that they name, with a sample of two copies."""
-
-
-@pytest.fixture(autouse=True, scope="module")
-def _below_the_rules(request):
-    folder = request.path.relative_to(request.config.rootpath).parts[1]
-    with pytest.MonkeyPatch.context() as patch:
-        if folder in PARTIAL_FOLDERS and not request.node.get_closest_marker("all_rules"):
-            from testkit.partial_models import turn_off_rules_for_whole_designs
-
-            turn_off_rules_for_whole_designs(patch)
-        elif folder in FOLDERS_WITH_NAMED_FAULTS:
-            from testkit.partial_models import only_sample_two_copies, try_only_named_faults
-
-            try_only_named_faults(patch)
-            only_sample_two_copies(patch)
-        yield
-
-
 # As in the command line: BLAS is hardly used, and each process would start its threads.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 # Many live tests use sets or ids, after which the audit would spend seconds on new interpreters.

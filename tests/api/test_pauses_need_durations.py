@@ -8,8 +8,6 @@ from everyway import UsageError, assume, check, climb
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.testing import assert_holds, assert_survives
 
-pytestmark = pytest.mark.all_rules
-
 QUICK = {"quick": True, "workers": 1}
 
 

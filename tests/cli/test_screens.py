@@ -13,8 +13,6 @@ from typing import NamedTuple
 
 import pytest
 
-pytestmark = pytest.mark.all_rules
-
 FOLDER = Path(__file__).with_name("screens")
 MAX_LINES, COLUMNS = 16, 80
 MAX_ADVICE_LINES = 13

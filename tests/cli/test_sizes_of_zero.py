@@ -5,8 +5,6 @@ from attrs import frozen
 
 from everyway import Node, Protocol, always, choice, durable, every_step, parameter
 
-pytestmark = pytest.mark.all_rules
-
 
 @frozen
 class Writer(Node):

@@ -16,8 +16,6 @@ from everyway.explorer import Exploration
 from everyway.inspection.ownership import Owner
 from everyway.testing import assert_holds
 
-pytestmark = pytest.mark.all_rules
-
 sold_once = always(lambda world: world["shop"].sold <= 1, name="sold once")
 NETWORK_ERRORS = (TimeoutError, ConnectionError)
 

@@ -33,8 +33,6 @@ from everyway.reports import frontier_scope
 from everyway.reports.wording import describe_limits
 from everyway.testing import assert_holds, assert_violated
 
-pytestmark = pytest.mark.all_rules
-
 
 def model(**nodes):
     class Model(Protocol):

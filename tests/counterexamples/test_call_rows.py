@@ -24,8 +24,6 @@ from everyway.explorer import Check
 from everyway.language.message import Call
 from everyway.language.semantics.runs import likely_steps
 
-pytestmark = pytest.mark.all_rules
-
 
 @pytest.fixture(scope="module")
 def report():

@@ -8,8 +8,6 @@ from everyway import Protocol, always, eventually_always
 from everyway.code import client, service
 from everyway.counterexamples.causes import last_write, prospects
 
-pytestmark = pytest.mark.all_rules
-
 
 def causes_of(trace):
     return [(cause.step, cause.after, cause.text) for cause in trace.root_causes]

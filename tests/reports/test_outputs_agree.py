@@ -23,8 +23,6 @@ from everyway.cli.terminal import MAX_WIDTH
 from everyway.language.finding_kinds import KINDS
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds, load_module
 
-pytestmark = pytest.mark.all_rules
-
 OUTCOMES = {0: "holds", 1: "violated", 3: "unknown"}
 REMEDY = r"Holds (?:with|if) .*?\.(?=\s|$)"
 WHOLE_TEXTS = {kind.summary: kind.text for kind in KINDS.values()}

@@ -18,7 +18,6 @@ from everyway.counterexamples.runs.recording import record
 from everyway.counterexamples.runs.stopped import MERGED
 
 pytestmark = [
-    pytest.mark.all_rules,
     pytest.mark.slow,
     pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)"),
 ]

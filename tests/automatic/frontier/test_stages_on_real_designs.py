@@ -11,8 +11,6 @@ from everyway import climb
 from everyway.explorer.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.explorer.automatic.frontier.planning.plan import STAGES
 
-pytestmark = pytest.mark.all_rules
-
 BENCHMARK = runpy.run_path(str(ROOT / "benchmarks/stages.py"))
 PAIRS, DRAFTS = "tests/designs/pairs", "tests/designs/drafts"
 MAX_STAGES = 25

@@ -18,8 +18,6 @@ from everyway.explorer.safeguards.copies import UnconfirmedError, as_unconfirmed
 from everyway.explorer.verdict import UndecidedBy, Verdict
 from everyway.language.finding import copies_bounded
 
-pytestmark = pytest.mark.all_rules
-
 BOUNDS = (1, 2, 4, 8)
 ENGINE, FIRST_WALKS = "engine", "first walks"
 
