@@ -27,6 +27,7 @@ PRELOADED = [
     "sqlite3",
     "scipy.sparse.csgraph",
     "typer.testing",
+    "typer._adapters",  # imports pydantic, which is a quarter of a small check
     "everyway.testing",
     "everyway.cli.commands.check",
     "everyway.cli.automatic_search",
@@ -41,6 +42,10 @@ PRELOADED = [
     "everyway.counterexamples.conditions.promise_coverage",
     "everyway.explorer.automatic.frontier.climb",
     "everyway.explorer.mistakes.slips.detection",
+    "everyway.explorer.mistakes.slips.comparisons",
+    "everyway.explorer.mistakes.slips.patterns",
+    "everyway.explorer.mistakes.slips.unknown_names",
+    "everyway.explorer.engines.timed.runner",
     "everyway.explorer.engines.tables.search",
     "everyway.explorer.engines.reduction.search",
     "everyway.counterexamples.replaying.replay",

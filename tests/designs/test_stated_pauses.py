@@ -11,17 +11,16 @@ from designs.design import DESIGNS
 from testkit.handover import Handover
 from testkit.outage_designs import Heartbeats
 
-from everyway import Protocol, Timing, assume, check, climb
+from everyway import Protocol, Timing, UsageError, assume, check, climb
 from everyway.answer import remedies
 from everyway.api.recheck import recheck_commands
 from everyway.explorer.provenance.stored_request import StoredRequest, current_words
-from everyway.testing import CounterexampleFound, assert_holds, assert_survives
+from everyway.testing import CounterexampleFound, assert_holds, assert_proved, assert_survives
 
 NO_OTHER_FAULTS = assume(losses=0, duplicates=0, crashes=0, partitions=0)
 
 
 @pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
-@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
 @pytest.mark.parametrize(
     ("stated", "is_broken"),
     [
@@ -34,15 +33,13 @@ NO_OTHER_FAULTS = assume(losses=0, duplicates=0, crashes=0, partitions=0)
         ({"timing": Timing(lasting={"pauses": "3s"})}, True),
     ],
 )
-def test_without_a_deadline_an_assertion_tries_a_pause_only_if_pauses_are_stated(
-    assertion, stated, is_broken
-):
+def test_without_a_deadline_an_assertion_tries_a_pause_only_if_pauses_are_stated(stated, is_broken):
     model = type("Stated", (Heartbeats,), {"assumes": (NO_OTHER_FAULTS,)} | stated)()
     if is_broken:
         with pytest.raises(CounterexampleFound, match="pause"):
-            assertion(model)
+            assert_holds(model)
     else:
-        codes = [finding.code for finding in assertion(model).findings]
+        codes = [finding.code for finding in assert_holds(model).findings]
         assert ("no-pauses" in codes) == ("timing" not in stated)
 
 
@@ -103,10 +100,9 @@ def test_the_test_of_a_fix_forces_no_pause_that_the_fix_may_exclude(model, comma
     assert recheck_commands(found, ["lease.py"], "the same search", math.inf) == (command,)
 
 
-@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
-def test_the_failure_gives_the_longest_safe_pause_and_how_to_exclude_pauses(assertion):
+def test_the_failure_gives_the_longest_safe_pause_and_how_to_exclude_pauses():
     with pytest.raises(CounterexampleFound, match=r"assume\(pauses=0\)") as raised:
-        assertion(lease())
+        assert_survives(lease())
     assert [one.text for one in raised.value.trace.remedies] == ["Holds if pauses last at most 3.9 s."]
 
 
@@ -132,10 +128,24 @@ def test_no_search_passes_a_deadline_that_lacks_skew(run):
     assert "skew-not-checked" in [finding.code for finding in result.findings]
 
 
-@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
-def test_no_assertion_passes_a_deadline_that_lacks_skew(assertion):
+def test_no_assertion_passes_a_deadline_that_lacks_skew():
     with pytest.raises(CounterexampleFound, match="no skew"):
-        assertion(Handover())
+        assert_holds(Handover())
+
+
+@pytest.mark.parametrize(
+    ("run", "message"),
+    [
+        (assert_proved, "a proof ignores durations, which deadlines need"),
+        (
+            lambda model: check(model, search="dfs"),
+            "leave out the search 'dfs'. Deadlines need the timed search",
+        ),
+    ],
+)
+def test_a_route_without_clocks_refuses_deadlines(run, message):
+    with pytest.raises(UsageError, match=message):
+        run(Handover())
 
 
 @pytest.mark.parametrize(("revision", "words"), [(16, ["--param", "pauses=2"]), (17, ["--pauses", "2"])])

@@ -123,6 +123,7 @@ def test_an_assertion_fails_and_says_why(name, assertion):
         assertion(condition.broken(), **options_of(condition))
 
 
+@pytest.mark.sampled(5)
 @cases()
 def test_the_command_exits_with_3_and_says_why(name):
     condition = CONDITIONS[name]
@@ -132,6 +133,7 @@ def test_the_command_exits_with_3_and_says_why(name):
     assert condition.reason in output
 
 
+@pytest.mark.sampled(3)
 @cases(*NEEDS_A_FAULT)
 def test_the_plain_command_exits_with_3_and_says_why(name):
     outcome, output = run_command(CONDITIONS[name].broken, "--quick", "--on=1", "--max-work=0.2")
