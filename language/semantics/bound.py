@@ -25,6 +25,7 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from everyway.language.deadlines import Deadline
 from everyway.language.handler import message_types
 from everyway.language.node import Node, role_of
 from everyway.language.variables import VariableLayout
@@ -344,7 +345,7 @@ def size_of(value: Any) -> float:
 
 
 def _size_without_text(value: Any) -> float:
-    if isinstance(value, bool | str | bytes | None):
+    if isinstance(value, bool | str | bytes | Deadline | None):  # a deadline's slot is no number of the model
         return 0
     if isinstance(value, int):
         return abs(value)

@@ -11,7 +11,7 @@ from testkit import hidden_bugs as bugs
 from testkit import hidden_runs as runs
 from typer.testing import CliRunner
 
-from everyway import Node, Outcome, Protocol, always, assume, check, climb, durable, timeout
+from everyway import Deadline, Node, Outcome, Protocol, always, assume, check, climb, durable, timeout
 from everyway.api.schedules import spell
 from everyway.cli.program import app
 from everyway.explorer.automatic.frontier.knowledge import implications
@@ -315,6 +315,11 @@ def test_an_omitted_promise_gives_no_pass_if_only_a_goal_remains(tmp_path):
 @pytest.mark.parametrize(("value", "size"), [({1, 2}, 2), ([[7]], 7), (({"key": [3]},), 3)])
 def test_the_mutable_values_of_a_fake_have_a_size(value, size):
     assert size_of(value) == size
+
+
+def test_a_deadline_is_no_counter():
+    running = Deadline("ttl", "cache", slot=5)
+    assert (size_of(running), size_of((running, running))) == (0, 2)
 
 
 def test_an_omitted_promise_may_be_listed(tmp_path):
