@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     LATER,
@@ -283,7 +284,7 @@ def test_a_design_that_fails_a_condition_gets_no_pass(model, options, why):
     ],
 )
 def test_these_designs_are_wrong(model, options):
-    assert check(model, ["done"], **options).outcome is Outcome.VIOLATED
+    assert one_search(model, ["done"], **options).outcome is Outcome.VIOLATED
 
 
 @pytest.mark.parametrize(
@@ -298,7 +299,7 @@ def test_these_designs_are_wrong(model, options):
 def test_an_outage_that_need_not_end_is_refused(options, why):
     one = Check.of(Heartbeats(), ["done"], **options)
     assert AFTER_FAULTS.obstacle(one, one.properties[0]) == why
-    assert check(Heartbeats(), ["done"], **options).outcome is Outcome.VIOLATED
+    assert one_search(Heartbeats(), ["done"], **options).outcome is Outcome.VIOLATED
 
 
 def test_a_node_that_may_stay_down_is_refused():
@@ -307,7 +308,7 @@ def test_a_node_that_may_stay_down_is_refused():
 
     one = Check.of(Permanent(), ["done"], crashes=1, restarts=1)
     assert AFTER_FAULTS.obstacle(one, one.properties[0]) == "a crashed node may stay down"
-    assert check(Permanent(), ["done"], crashes=1, restarts=1).outcome is Outcome.VIOLATED
+    assert one_search(Permanent(), ["done"], crashes=1, restarts=1).outcome is Outcome.VIOLATED
 
 
 @pytest.mark.parametrize("guard", ["_sample_outages", "_check_outages"])

@@ -3,6 +3,7 @@
 import pytest
 from attrs import frozen
 from testkit.automata import REPLY, Automaton
+from testkit.one_search import one_search
 
 from everyway import (
     Fairness,
@@ -12,15 +13,16 @@ from everyway import (
     Protocol,
     always,
     always_eventually,
-    check,
     choice,
-    climb,
     eventually,
     never,
     possible,
     timeout,
 )
 from everyway.explorer import Check
+from everyway.explorer.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.explorer.automatic.frontier.climb import Climb
+from everyway.explorer.automatic.frontier.results.merging import frontier_of
 from everyway.explorer.decide import decide
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.tables import retry_cycles
@@ -36,7 +38,8 @@ EXPIRES = (0, "timeout", 1)
 
 
 def model(**nodes):
-    return type("Design", (Protocol,), {"nodes": lambda self: nodes})()
+    unused = ("choose", "optional", "expire", "recover", "notice")  # no table has every trigger
+    return type("Design", (Protocol,), {"nodes": lambda self: nodes, "may_be_unused": unused})()
 
 
 def leaves(name):
@@ -50,17 +53,19 @@ def polled(*transitions, awaited=()):
 @ENGINES
 @pytest.mark.parametrize("reaction", [(0, "x", REPLY, "A!y"), (0, "x", 0), (0, "z", 0)], ids=str)
 def test_a_timer_that_awaits_its_own_node_fires_in_a_loop_that_could_be_left(reaction, options):
-    assert check(polled(EXPIRES, reaction, awaited=("B",)), leaves("B"), **options).outcome is Outcome.HOLDS
+    assert (
+        one_search(polled(EXPIRES, reaction, awaited=("B",)), leaves("B"), **options).outcome is Outcome.HOLDS
+    )
 
 
 @ENGINES
 def test_a_timer_that_the_loop_resets_need_not_fire(options):
-    assert check(polled(EXPIRES, (0, "x", 0)), leaves("B"), **options).outcome is Outcome.VIOLATED
+    assert one_search(polled(EXPIRES, (0, "x", 0)), leaves("B"), **options).outcome is Outcome.VIOLATED
 
 
 @ENGINES
 def test_a_bug_stays_if_the_loop_goes_on_after_the_timeout(options):
-    report = check(polled(EXPIRES), leaves("A"), **options)
+    report = one_search(polled(EXPIRES), leaves("A"), **options)
     [verdict] = report.verdicts
     assert verdict.outcome is Outcome.VIOLATED
     assert [
@@ -76,7 +81,7 @@ def test_a_timer_fires_behind_a_retry_that_could_succeed_but_need_not(options):
     design = model(
         A=Automaton(((0, "timeout", 0, "B!x"), (0, "y", 1))), B=flaky, C=Automaton((EXPIRES,), ("A",))
     )
-    assert check(design, leaves("C"), **options).outcome is Outcome.HOLDS
+    assert one_search(design, leaves("C"), **options).outcome is Outcome.HOLDS
 
 
 @ENGINES
@@ -84,23 +89,23 @@ def test_overdue_timers_keep_their_order(options):
     first = Automaton(((0, "timeout", 1),), ("B",))
     design = model(A=Automaton(POLLS_OR_LEAVES), B=first, C=Automaton((EXPIRES,), ("B",)))
     in_order = eventually(lambda world: (world["B"].phase, world["C"].phase) == (1, 0), name="B is first")
-    assert check(design, in_order, **options).outcome is Outcome.HOLDS
+    assert one_search(design, in_order, **options).outcome is Outcome.HOLDS
 
 
 @pytest.mark.parametrize("fairness", [Fairness(timeouts="none"), Fairness(exempt="expire")], ids=str)
 def test_a_timeout_that_need_never_happen_may_starve(fairness):
-    assert check(polled(EXPIRES), leaves("B"), fairness=fairness).outcome is Outcome.VIOLATED
+    assert one_search(polled(EXPIRES), leaves("B"), fairness=fairness).outcome is Outcome.VIOLATED
 
 
 def test_the_other_promises_do_not_depend_on_the_second_search():
     after_a = always(lambda world: world["B"].phase <= world["A"].phase, name="after A")
-    report = check(polled(EXPIRES), [leaves("B"), after_a])
+    report = one_search(polled(EXPIRES), [leaves("B"), after_a])
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.HOLDS, Outcome.HOLDS]
 
 
 def test_a_promise_is_undecided_and_names_the_timer_if_the_second_search_reaches_a_limit(monkeypatch):
     monkeypatch.setattr(retry_cycles, "MAX_OVERDUE_STATES", 1)
-    [verdict] = check(polled(EXPIRES), leaves("B")).verdicts
+    [verdict] = one_search(polled(EXPIRES), leaves("B")).verdicts
     assert (verdict.outcome, verdict.why) == (
         Outcome.UNKNOWN,
         "it fails in a loop in which timeout expire of B never fires; the loops in which timers could fire have too "
@@ -112,7 +117,7 @@ def test_a_promise_is_undecided_and_names_the_timer_if_the_second_search_reaches
 @pytest.mark.slow
 def test_a_timer_is_overdue_in_a_loop_of_hundreds_of_states():
     ring = Automaton((*((phase, "choice", (phase + 1) % 300) for phase in range(300)), (0, "choice", 300)))
-    assert check(model(A=ring, B=Automaton((EXPIRES,))), leaves("B")).outcome is Outcome.HOLDS
+    assert one_search(model(A=ring, B=Automaton((EXPIRES,))), leaves("B")).outcome is Outcome.HOLDS
 
 
 IN_BOTH_ORDERS = pytest.mark.parametrize("requests", ["xy", "yx"])
@@ -131,7 +136,9 @@ def session(*transitions):
 @ENGINES
 @IN_BOTH_ORDERS
 def test_a_loop_that_resets_a_timer_is_found_beside_one_that_starves_it(requests, options):
-    [verdict] = check(model(A=client(requests), B=session()), leaves("B"), deadlock=False, **options).verdicts
+    [verdict] = one_search(
+        model(A=client(requests), B=session()), leaves("B"), deadlock=False, **options
+    ).verdicts
     assert verdict.outcome is Outcome.VIOLATED
     assert "y" in [
         str(visit.action.envelope.message)
@@ -147,7 +154,7 @@ def test_a_loop_that_stops_and_restarts_a_timer_is_found_too(requests, options):
     server = Automaton((*replies, (0, "y", 2, "A!z"), (2, "y", 0, "A!z"), EXPIRES), ("B",))
     ends = eventually(lambda world: world["B"].phase == 1 or world["A"].phase == 2, name="it ends")
     assert (
-        check(model(A=client(requests), B=server), ends, deadlock=False, **options).outcome
+        one_search(model(A=client(requests), B=server), ends, deadlock=False, **options).outcome
         is Outcome.VIOLATED
     )
 
@@ -181,13 +188,13 @@ def test_a_loop_that_renews_a_lease_by_another_alternative_of_one_choice_is_foun
         def variables(self):
             return {"stamp": False}
 
-    assert check(Lease(), leaves("B"), **options).outcome is Outcome.VIOLATED
+    assert one_search(Lease(), leaves("B"), **options).outcome is Outcome.VIOLATED
 
 
 @IN_BOTH_ORDERS
 def test_the_second_search_does_not_discard_a_resetting_loop_that_the_first_has_missed(requests, monkeypatch):
     monkeypatch.setattr(lasso, "MAX_DETOURS", 0)
-    assert check(model(A=client(requests), B=session()), leaves("B")).outcome is not Outcome.HOLDS
+    assert one_search(model(A=client(requests), B=session()), leaves("B")).outcome is not Outcome.HOLDS
 
 
 @ENGINES
@@ -197,7 +204,9 @@ def test_a_promise_that_the_resetting_step_keeps_is_undecided_and_names_the_time
         return world["B"].phase == 1 or "y" in [str(one.message) for one in world.in_flight()]
 
     promise = always_eventually(is_renewed_or_ended)
-    [verdict] = check(model(A=client(requests), B=session()), promise, deadlock=False, **options).verdicts
+    [verdict] = one_search(
+        model(A=client(requests), B=session()), promise, deadlock=False, **options
+    ).verdicts
     assert (verdict.outcome, verdict.why) == (
         Outcome.UNKNOWN,
         "it fails in a loop in which timeout expire of B never fires; it does not fire in the second search either",
@@ -224,12 +233,12 @@ IS_DONE = eventually(lambda world: world["A"].phase >= 2, name="done")
     ids=["a pass", "an unreached goal", "a reached goal"],
 )
 def test_what_happened_only_in_the_second_search_is_a_gap_for_the_other_claims(other, expected):
-    report = check(EXPIRING, [IS_DONE, other])
+    report = one_search(EXPIRING, [IS_DONE, other])
     assert [one.code for one in report.notices if one.subject == "z"] == expected
 
 
 def test_the_graph_of_a_run_of_the_second_search_is_drawn(tmp_path):
-    check(ONLY_MARKED, IS_DONE).draw_graph(tmp_path / "graph.dot")
+    one_search(ONLY_MARKED, IS_DONE).draw_graph(tmp_path / "graph.dot")
     assert "expire" in (tmp_path / "graph.dot").read_text(encoding="utf-8")
 
 
@@ -260,10 +269,11 @@ def test_a_false_violation_that_ends_the_first_search_leaves_no_promise_undecide
     assert [verdict.outcome for verdict in decided.verdicts] == [Outcome.HOLDS, Outcome.HOLDS]
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "expected"), [("B", Outcome.HOLDS), ("A", Outcome.VIOLATED)])
 def test_the_automatic_search_agrees(name, expected):
     design = polled(EXPIRES, awaited=("B",))
-    found = climb(design, leaves(name), workers=1, max_work=0.5)
+    climb = Climb(design, CheckTemplate((leaves(name),), ()), axes=[], work=0.5)
+    climb.run()
+    found = frontier_of(climb)
     assert any(not run.combination.size for run in found.mistakes) is (expected is Outcome.VIOLATED)
+    assert bool(found[f"{name} leaves"].survived) is (expected is Outcome.HOLDS)

@@ -4,8 +4,9 @@ from dataclasses import InitVar, dataclass, field
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Message, Node, Protocol, always, check, choice, durable, on
+from everyway import Message, Node, Protocol, always, choice, durable, on
 from everyway.explorer.renaming import rename_nodes, serialize
 
 SWAP = {"a": "b", "b": "a"}
@@ -93,10 +94,12 @@ def test_a_dataclass_that_cannot_be_copied_keeps_its_names():
 
 @pytest.mark.parametrize("reduce", [False, True])
 def test_a_dataclass_keeps_the_symmetry_of_a_model(reduce):
-    found, expected = (check(locking(kind), holder_has_asked, reduce=reduce) for kind in (Lease, AttrsLease))
+    found, expected = (
+        one_search(locking(kind), holder_has_asked, reduce=reduce) for kind in (Lease, AttrsLease)
+    )
     assert (bool(found), found.statistics.asymmetry) == (True, "")
     assert found.statistics.states == expected.statistics.states
 
 
 def test_a_promise_that_tells_the_holders_apart_is_still_violated():
-    assert check(locking(Lease), b_never_holds)["b never holds"].length == 2
+    assert one_search(locking(Lease), b_never_holds)["b never holds"].length == 2

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Envelope,
@@ -329,7 +330,7 @@ def test_after_a_real_lasso_the_other_promises_get_the_reductions(monkeypatch):
 def test_a_lasso_beyond_the_limit_on_states_leaves_only_its_own_promise_unknown():
     protocol = machines("AB 0 go > 1 C!junk", "AB 1 go > done C!junk", alike="AB")
     promises = [eventually(lambda world: world["C"].state == "1", name="C moves"), recoverable(is_done)]
-    report = check(protocol, promises, reduce=True, limits=Limits(max_states=7))
+    report = one_search(protocol, promises, reduce=True, limits=Limits(max_states=7))
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.UNKNOWN, Outcome.HOLDS]
     assert (report.outcome, report["C moves"].why) == (Outcome.UNKNOWN, "stopped at the limit of 7 states")
 
@@ -363,9 +364,10 @@ def test_a_counterexample_is_shortest_although_its_reduced_path_is_not(monkeypat
     assert (verdict.length, verdict.is_shortest) == (5, False)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_blocking_of_3pc_is_decided_in_a_twentieth_of_its_1_243_262_states():
-    report = check(
+    report = one_search(
         ThreePhaseCommit(participants=4), "non-blocking", crashes=2, timeouts="staggered", reduce=True
     )
     assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 59_164)

@@ -1,12 +1,12 @@
 """A step that changes only an observer does not hide a deadlock, on any engine."""
 
 import pytest
+from testkit.one_search import one_search
 from testkit.waiting_client import Waiting
 
 from everyway import (
     Outcome,
     Timing,
-    check,
     recoverable,
     simulate,
 )
@@ -24,7 +24,7 @@ from everyway import (
     ],
 )
 def test_the_deadlock_is_found_and_replayed(options, length):
-    report = check(Waiting(), **options)
+    report = one_search(Waiting(), **options)
     verdict = report["no deadlock"]
     assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, length)
     assert report.trace(verdict).headline == "Deadlock"
@@ -32,7 +32,7 @@ def test_the_deadlock_is_found_and_replayed(options, length):
 
 @pytest.mark.parametrize("engine", ["reference", "auto", "diagrams"])
 def test_distances_lead_to_it(engine):
-    report = check(Waiting(), engine=engine)
+    report = one_search(Waiting(), engine=engine)
     verdict = report["no deadlock"]
     assert report.dangers.of(verdict, [visit.state for visit in verdict.path]) == [1, 0]
 

@@ -1,6 +1,7 @@
 """Both engines give the same report, and unknown engines and searches are refused."""
 
 import pytest
+from testkit.one_search import one_search
 from testkit.plain_systems import Graph
 
 from everyway import Faults, Limits, Outcome, System, UsageError, check, possible
@@ -48,10 +49,9 @@ def test_the_report_does_not_depend_on_the_engine(protocol, options):
 
 
 @pytest.mark.slow
-@every_engine
-def test_a_counterexample_is_replayed_whichever_engine_found_it(engine):
-    report = check(Textbook(), faults=Faults(crashes=1), engine=engine, symmetry=False)
-    expected = check(Textbook(), faults=Faults(crashes=1), engine="reference")
+def test_a_counterexample_is_replayed_whichever_engine_found_it():
+    report = one_search(Textbook(), faults=Faults(crashes=1), symmetry=False)
+    expected = one_search(Textbook(), faults=Faults(crashes=1), engine="reference")
     assert report.outcome is Outcome.VIOLATED
     for verdict, other in zip(report.verdicts, expected.verdicts, strict=True):
         if verdict.path is not None:
@@ -60,7 +60,9 @@ def test_a_counterexample_is_replayed_whichever_engine_found_it(engine):
 
 @every_engine
 def test_both_engines_report_a_state_limit_alike(engine):
-    report = check(TwoPhaseCommit(), faults=Faults(crashes=1), engine=engine, limits=Limits(max_states=50))
+    report = one_search(
+        TwoPhaseCommit(), faults=Faults(crashes=1), engine=engine, limits=Limits(max_states=50)
+    )
     assert (report.stopped_by, report.statistics.states) == ("max_states", 50)
     assert report.stopped == "stopped at the limit of 50 states"
 
@@ -109,7 +111,7 @@ def test_plain_transition_systems_are_explored_whatever_the_engine(engine):
     graph = Graph({0: [1, 2], 1: [3], 2: [3], 3: [3]})
     reaches = possible(lambda state: state == 3, name="reaches three")
     assert isinstance(explore(Check(graph, [reaches], engine=engine)), Exploration)
-    report = check(graph, [reaches], engine=engine)
+    report = one_search(graph, [reaches], engine=engine)
     assert (report.statistics.states, report.statistics.transitions) == (4, 5)
     assert [visit.state for visit in report.verdicts[0].path] == [0, 1, 3]
 

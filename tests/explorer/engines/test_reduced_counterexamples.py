@@ -1,8 +1,9 @@
 """A liveness violation from the reduced graph is reported if the full graph is too large."""
 
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Message, Node, Outcome, Protocol, check, choice, durable, eventually_always, on
+from everyway import Message, Node, Outcome, Protocol, choice, durable, eventually_always, on
 from everyway.explorer.engines.dead_messages import search
 
 WORKERS = [f"w{number}" for number in range(7)]
@@ -48,7 +49,7 @@ def running(world):
 
 def test_a_run_that_ends_needs_only_the_reduced_states(monkeypatch):
     monkeypatch.setattr(search, "MAX_SHORTER_LASSO_STATES", 0)
-    assert check(Pausing(), running, max_states=10_000).outcome is Outcome.UNKNOWN
-    report = check(Pausing(), running, max_states=10_000, reduce=True)
+    assert one_search(Pausing(), running, max_states=10_000).outcome is Outcome.UNKNOWN
+    report = one_search(Pausing(), running, max_states=10_000, reduce=True)
     assert (report.outcome, report.statistics.states) == (Outcome.VIOLATED, 331)
     assert len(report.trace(report["running"]).steps) == 1 + 2 * len(WORKERS)

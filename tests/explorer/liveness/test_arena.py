@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Fairness,
@@ -17,7 +18,6 @@ from everyway import (
     UsageError,
     always,
     always_eventually,
-    check,
     choice,
     eventually,
     eventually_always,
@@ -109,7 +109,9 @@ def outcome(promise, engine="auto", protocol=None, **how):
     faults = Faults(
         **{name: how.pop(name) for name in ("losses", "crashes", "restarts", "partitions") if name in how}
     )
-    return check(protocol or Pinging(), [promise], faults=faults, engine=engine, **how).verdicts[0].outcome
+    return (
+        one_search(protocol or Pinging(), [promise], faults=faults, engine=engine, **how).verdicts[0].outcome
+    )
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -185,11 +187,11 @@ def test_a_crashed_node_is_eventually_suspected():
 
 
 def test_every_verdict_states_its_fairness():
-    report = check(Pinging(), [eventually(heard)], fairness="strong,restarts=weak,exempt=idle")
+    report = one_search(Pinging(), [eventually(heard)], fairness="strong,restarts=weak,exempt=idle")
     words = "weak fairness of restarts; strong fairness of deliveries, choices, timeouts and suspicions; "
     assert report.check.fairness == f"{words}idle need never happen"
     assert report.check.fairness in report.check.bounds
-    assert not check(Pinging(), [always(lambda world: True, name="fine")]).check.fairness
+    assert not one_search(Pinging(), [always(lambda world: True, name="fine")]).check.fairness
 
 
 @pytest.mark.parametrize(
@@ -256,7 +258,7 @@ def test_a_promise_describes_itself():
 
 def test_stability_is_a_step_property():
     assert outcome(never_again(heard)) is Outcome.HOLDS
-    report = check(Pinging(), [never_again(lambda world: world["A"].idles, name="idles")])
+    report = one_search(Pinging(), [never_again(lambda world: world["A"].idles, name="idles")])
     assert report.verdicts[0].outcome is Outcome.VIOLATED
     assert report.verdicts[0].length == 2
 
@@ -264,7 +266,9 @@ def test_stability_is_a_step_property():
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_premise_that_is_never_true_is_reported(engine):
     vain = leads_to(lambda world: world["B"].started == 1, heard, name="in vain")
-    report = check(Pinging(), [vain, leads_to(heard_or_gave_up, heard, name="not in vain")], engine=engine)
+    report = one_search(
+        Pinging(), [vain, leads_to(heard_or_gave_up, heard, name="not in vain")], engine=engine
+    )
     assert [f.text for f in report.findings if f.code == "premise-never-true"] == [
         "the premise of 'in vain' was never true, so it says nothing"
     ]
@@ -281,7 +285,7 @@ def test_an_incomplete_search_finds_loops_but_never_rules_them_out():
 
 def test_interchangeable_nodes_are_distinguished():
     decided = eventually(lambda world: world["TM"].state.value != "init", name="decides")
-    report = check(TwoPhase(managers=3), [decided], network=Network.SET)
+    report = one_search(TwoPhase(managers=3), [decided], network=Network.SET)
     assert report.verdicts[0].outcome is Outcome.HOLDS
     assert report.statistics.states == 288
     assert report.statistics.asymmetry == "a liveness property refers to individual nodes"

@@ -4,13 +4,13 @@ import itertools
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Fairness,
     Outcome,
     always,
     always_eventually,
-    check,
     eventually,
     eventually_always,
     leads_to,
@@ -85,7 +85,7 @@ def is_in(state):
 
 
 def decided(system, *promises):
-    return [verdict.outcome for verdict in check(system, promises).verdicts]
+    return [verdict.outcome for verdict in one_search(system, promises).verdicts]
 
 
 @pytest.mark.parametrize("fairness", ["weak", "strong"])
@@ -95,7 +95,7 @@ def test_peterson_has_mutual_exclusion_and_no_starvation(fairness):
 
 
 def test_no_process_has_to_request_entry():
-    report = check(Peterson(), [eventually(is_in)])
+    report = one_search(Peterson(), [eventually(is_in)])
     assert report.verdicts[0].outcome is Outcome.VIOLATED
     assert report.verdicts[0].length == report.verdicts[0].loop == 0
 
@@ -104,14 +104,14 @@ def test_an_unfair_process_may_stay_in_the_critical_section():
     selfish = Peterson()
     selfish.free = ("want", "leave")
     promise = leads_to(waits, is_in)
-    (verdict,) = check(selfish, [promise]).verdicts
+    (verdict,) = one_search(selfish, [promise]).verdicts
     assert verdict.outcome is Outcome.VIOLATED
     assert verdict.path[-1].state[0] == ("waits", "in")
 
 
 def test_a_spin_lock_starves_under_weak_fairness_and_not_under_strong():
     promise = leads_to(waits, is_in)
-    (verdict,) = check(SpinLock("weak"), [promise]).verdicts
+    (verdict,) = one_search(SpinLock("weak"), [promise]).verdicts
     assert verdict.outcome is Outcome.VIOLATED
     around = [visit.action for visit in verdict.path[verdict.loop + 1 :]]
     assert {process for process, _ in around} == {1}
@@ -156,7 +156,7 @@ def the_first_eats(state):
 
 
 def test_philosophers_who_all_begin_on_the_same_side_deadlock():
-    report = check(Philosophers("strong"), [always_eventually(somebody_eats)])
+    report = one_search(Philosophers("strong"), [always_eventually(somebody_eats)])
     (verdict,) = report.verdicts
     assert verdict.outcome is Outcome.VIOLATED
     assert verdict.length == verdict.loop == 3

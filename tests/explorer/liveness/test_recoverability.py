@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.plain_systems import Graph, fault, repair
 
 from everyway import (
@@ -11,7 +12,6 @@ from everyway import (
     NodeId,
     Outcome,
     Protocol,
-    check,
     choice,
     on,
     possible,
@@ -26,7 +26,7 @@ reaches_goal_alone = recoverable(lambda state: state == "goal", name="reaches it
 
 
 def verdict(edges, prop=reaches_goal, **options):
-    return check(Graph(edges), [prop], **options).verdicts[0]
+    return one_search(Graph(edges), [prop], **options).verdicts[0]
 
 
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
@@ -103,7 +103,7 @@ def test_two_phase_commit_blocks_without_its_coordinator_and_continues_with_it()
     decides = recoverable(all_decided, name="decides")
     alone = recoverable(all_decided, name="decides alone", repairs=False)
     bounds = Faults(crashes=1, restarts=1)
-    report = check(TwoPhaseCommit(), [decides, alone], faults=bounds)
+    report = one_search(TwoPhaseCommit(), [decides, alone], faults=bounds)
     assert report["decides alone"].outcome is Outcome.VIOLATED
     crashed = report["decides alone"].path[-1].state
     assert not crashed.is_up("C")
@@ -156,5 +156,5 @@ def test_reconstructing_an_earlier_path_does_not_affect_the_verdict():
     """The witness is renamed to C, whose slot in the row has not yet held these values."""
     at_the_top = possible(somebody_at(9), name="at the top")
     half_way = recoverable(somebody_at(5), name="half way")
-    found = check(Climb(), [at_the_top, half_way])["half way"]
+    found = one_search(Climb(), [at_the_top, half_way])["half way"]
     assert (found.outcome, found.length, found.why) == (Outcome.VIOLATED, 7, "4 of 11 states are trapped")

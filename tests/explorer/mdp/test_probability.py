@@ -6,6 +6,7 @@ from math import inf
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -16,7 +17,6 @@ from everyway import (
     Protocol,
     UsageError,
     always,
-    check,
     choice,
     durable,
     on,
@@ -310,10 +310,12 @@ def test_a_mid_step_crash_comes_after_the_random_choice():
 
 
 def test_a_check_explores_every_step_however_unlikely():
-    plain = check(Tossing(coins=2), [possible(heads), always(lambda world: not heads(world), name="never")])
+    plain = one_search(
+        Tossing(coins=2), [possible(heads), always(lambda world: not heads(world), name="never")]
+    )
     assert plain.statistics.states == 9
     assert [verdict.outcome for verdict in plain.verdicts] == [Outcome.HOLDS, Outcome.VIOLATED]
-    reference = check(Tossing(coins=2), [], engine="reference")
+    reference = one_search(Tossing(coins=2), [], engine="reference")
     assert reference.statistics.transitions == plain.statistics.transitions
 
 
@@ -335,7 +337,7 @@ def test_invalid_weights_are_refused():
             return {"N": Half()}
 
     with pytest.raises(ModelError, match="1 of 2 steps with a weight"):
-        check(Halves(), [])
+        one_search(Halves(), [])
 
 
 def test_invalid_goals_and_options_are_explained():

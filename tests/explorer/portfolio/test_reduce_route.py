@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import Limits, ModelError, Node, Outcome, Protocol, UsageError, always, check, choice, possible
 from everyway.explorer.portfolio import roles, routes
@@ -22,7 +23,7 @@ def outcomes(report):
 
 
 def test_promises_about_nodes_need_only_the_reduced_search():
-    report = check(Raft(), RAFT_SAFETY, reduce=True)
+    report = one_search(Raft(), RAFT_SAFETY, reduce=True)
     statistics = report.statistics
     assert (report.outcome, report.is_complete) == (Outcome.HOLDS, True)
     assert (statistics.engine, statistics.states, statistics.is_reduced) == ("reduced", 436, True)
@@ -32,12 +33,12 @@ def test_promises_about_nodes_need_only_the_reduced_search():
 @pytest.mark.campaign
 @pytest.mark.slow
 def test_multi_paxos_survives_any_number_of_crashes_and_restarts():
-    report = check(MultiPaxos(), crashes="any", restarts="any", reduce=True)
+    report = check(MultiPaxos(), crashes="any", restarts="any", copies=1, reduce=True)
     assert (report.outcome, report.is_complete, report.notices) == (Outcome.HOLDS, True, ())
 
 
 def test_a_recoverable_promise_gets_the_table_engine_without_dead_messages():
-    report = check(Raft(), ["election safety", "everybody can catch up"], reduce=True)
+    report = one_search(Raft(), ["election safety", "everybody can catch up"], reduce=True)
     assert (report.outcome, report.statistics.states, report.statistics.is_reduced) == (
         Outcome.HOLDS,
         1_032,
@@ -49,8 +50,9 @@ def test_a_recoverable_promise_gets_the_table_engine_without_dead_messages():
     )
 
 
-def test_a_small_model_gets_its_shortest_counterexample_which_can_be_drawn(tmp_path):
-    reduced, plain = (check(VoteTwice(), "election safety", reduce=reduce) for reduce in (True, False))
+def test_a_small_model_gets_its_shortest_counterexample_which_can_be_drawn(tmp_path, monkeypatch):
+    monkeypatch.setattr("everyway.api.views.run_page.MAX_EXPANDED_STATES", 10)
+    reduced, plain = (one_search(VoteTwice(), "election safety", reduce=reduce) for reduce in (True, False))
     verdict = reduced["election safety"]
     assert (len(reduced.trace(verdict).steps), verdict.is_shortest) == (plain["election safety"].length, True)
     assert "<html" in reduced.draw(tmp_path / "run.html").read_text(encoding="utf-8")
@@ -72,7 +74,7 @@ def test_a_large_model_gets_the_shrunk_run_of_the_reduced_search(tmp_path, monke
 
 def test_a_promise_that_reads_messages_does_not_switch_it_off_for_the_others():
     busy = possible(lambda world: len(world.in_flight()) > 6, name="busy")
-    report = check(Paxos(acceptors=2, learners=0), ["agreement", busy], reduce=True)
+    report = one_search(Paxos(acceptors=2, learners=0), ["agreement", busy], reduce=True)
     assert outcomes(report) == {"agreement": Outcome.HOLDS, "busy": Outcome.HOLDS}
     assert (report.statistics.engine, report.is_complete) == ("reduced", True)
     assert report.statistics.engine_note.endswith(
@@ -81,19 +83,19 @@ def test_a_promise_that_reads_messages_does_not_switch_it_off_for_the_others():
 
 
 def test_ordered_networks_are_reduced():
-    report = check(TwoPhaseCommit(), "agreement", network="fifo", crashes=1, reduce=True)
+    report = one_search(TwoPhaseCommit(), "agreement", network="fifo", crashes=1, reduce=True)
     assert (report.outcome, report.statistics.engine) == (Outcome.HOLDS, "reduced")
 
 
 @pytest.mark.parametrize(("timeouts", "outcome"), [("late", Outcome.HOLDS), ("early", Outcome.VIOLATED)])
 def test_a_violation_that_needs_an_early_timeout_is_reported_only_for_early_ones(timeouts, outcome):
-    report = check(ThreePhaseCommit(), "agreement", timeouts=timeouts, reduce=True)
+    report = one_search(ThreePhaseCommit(), "agreement", timeouts=timeouts, reduce=True)
     assert report.outcome is outcome
     assert ("the reduced run needs an early timeout" in report.statistics.engine_note) == (timeouts == "late")
 
 
 def test_calls_are_left_to_the_table_engine():
-    report = check(Abd(), reduce=True, limits=Limits(max_states=50))
+    report = one_search(Abd(), reduce=True, limits=Limits(max_states=50))
     assert (
         report.statistics.engine_note
         == "the reduced search was not used: both ends of a call share its state"
@@ -101,7 +103,7 @@ def test_calls_are_left_to_the_table_engine():
 
 
 def test_the_limit_on_states_stops_it():
-    report = check(Raft(), "election safety", reduce=True, limits=Limits(max_states=200))
+    report = one_search(Raft(), "election safety", reduce=True, limits=Limits(max_states=200))
     assert (report.outcome, report.stopped_by, report.statistics.states) == (
         Outcome.UNKNOWN,
         "max_states",
@@ -129,7 +131,7 @@ def test_a_progress_callback_can_interrupt_it(monkeypatch):
 def test_the_table_engine_takes_over_when_the_work_is_used_up(monkeypatch):
     monkeypatch.setattr("everyway.explorer.portfolio.adapters.reduced.MIN_OPERATIONS", 1)
     monkeypatch.setattr("everyway.explorer.portfolio.adapters.reduced.OPERATIONS_PER_ALLOWED_STATE", 0)
-    report = check(Raft(), "election safety", reduce=True)
+    report = one_search(Raft(), "election safety", reduce=True)
     assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 1_032)
     assert "the reduced search gave up" in report.statistics.engine_note
 
@@ -138,12 +140,12 @@ def test_the_table_engine_takes_over_when_the_work_is_used_up(monkeypatch):
 def test_at_the_default_limit_on_states_it_is_tried_without_being_asked_for(monkeypatch):
     monkeypatch.setattr(roles, "DEFAULT_MAX_STATES", 1_000)
     monkeypatch.setattr(DiagramEngine, "obstacle", lambda *_: "it is off")
-    report = check(Raft(), "election safety", limits=Limits(max_states=1_000))
+    report = one_search(Raft(), "election safety", limits=Limits(max_states=1_000))
     assert (report.outcome, report.is_complete, report.statistics.states) == (Outcome.HOLDS, True, 436)
     assert report.statistics.engine_note == (
         "the table engine stopped at the limit of 1,000 states; the reduced search took over"
     )
-    mixed = check(Raft(), ["election safety", "everybody can catch up"], limits=Limits(max_states=1_000))
+    mixed = one_search(Raft(), ["election safety", "everybody can catch up"], limits=Limits(max_states=1_000))
     assert (list(outcomes(mixed).values()), mixed.is_complete) == ([Outcome.HOLDS, Outcome.UNKNOWN], False)
 
 
@@ -163,8 +165,10 @@ def test_reduction_is_refused_with_checkpoints(tmp_path):
 
 
 def test_a_limit_that_only_early_timeouts_exceed_does_not_leave_a_promise_unknown():
-    limits = Limits(max_states=check(ThreePhaseCommit(), "commit validity").statistics.states + 1)
-    assert check(ThreePhaseCommit(), "commit validity", limits=limits, reduce=True).outcome is Outcome.HOLDS
+    limits = Limits(max_states=one_search(ThreePhaseCommit(), "commit validity").statistics.states + 1)
+    assert (
+        one_search(ThreePhaseCommit(), "commit validity", limits=limits, reduce=True).outcome is Outcome.HOLDS
+    )
 
 
 def test_an_error_of_a_handler_is_reported_with_its_schedule():

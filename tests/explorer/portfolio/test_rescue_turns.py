@@ -2,8 +2,9 @@
 
 import pytest
 from attrs import evolve
+from testkit.one_search import one_search
 
-from everyway import Outcome, check, recoverable
+from everyway import Outcome, recoverable
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.portfolio import roles
 from everyway.explorer.portfolio.adapters.decision_diagrams import DIAGRAMS
@@ -28,7 +29,7 @@ def rescued(monkeypatch):
     def run(promise, *, diagrams, reduced):
         require(DIAGRAMS, diagrams)
         require(REDUCED, reduced)
-        report = check(TwoPhaseCommit(), promise, crashes=1, copies=1, max_states=100)
+        report = one_search(TwoPhaseCommit(), promise, crashes=1, copies=1, max_states=100)
         return report, [attempt.role for attempt in report.statistics.attempts[1:]]
 
     return run

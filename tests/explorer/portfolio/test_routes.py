@@ -5,6 +5,7 @@ import weakref
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import Limits, Message, Node, Outcome, Protocol, Timing, always, check, choice, on
 from everyway.explorer import Verdict
@@ -34,7 +35,7 @@ def default_of_100_states(monkeypatch):
 
 @pytest.mark.parametrize("max_states", [100, 105])
 def test_a_higher_limit_on_states_decides_no_less(default_of_100_states, max_states):
-    report = check(TwoPhaseCommit(), "agreement", crashes=1, limits=Limits(max_states=max_states))
+    report = one_search(TwoPhaseCommit(), "agreement", crashes=1, limits=Limits(max_states=max_states))
     assert report.outcome is Outcome.HOLDS
     assert attempts(report) == [
         ("first", "the table engine", "max_states"),
@@ -57,14 +58,14 @@ def test_a_search_that_fills_the_memory_is_freed_for_the_next_engine(
         return search
 
     monkeypatch.setattr(TableEngine, "search", stop_for_the_reason)
-    report = check(TwoPhaseCommit(), crashes=1, limits=Limits(max_states=150, max_seconds=600))
+    report = one_search(TwoPhaseCommit(), crashes=1, limits=Limits(max_states=150, max_seconds=600))
     gc.collect()
     assert (report.is_complete, searches[0]() is None) == (is_rescued, is_rescued)
 
 
 def test_with_late_timeouts_the_table_engine_does_not_wait_if_it_must_run_anyway(monkeypatch):
     monkeypatch.setattr(routes, "SMALL_STATES", 1)
-    reduced, plain = (check(ThreePhaseCommit(), reduce=reduce) for reduce in (True, False))
+    reduced, plain = (one_search(ThreePhaseCommit(), reduce=reduce) for reduce in (True, False))
     assert attempts(reduced) == [("first", "the table engine", "")]
     assert (results(reduced), reduced.findings) == (results(plain), plain.findings)
 
@@ -72,7 +73,7 @@ def test_with_late_timeouts_the_table_engine_does_not_wait_if_it_must_run_anyway
 def test_with_late_timeouts_the_engines_otherwise_take_turns(monkeypatch):
     monkeypatch.setattr(routes, "SMALL_WORK", 1e-6)
     monkeypatch.setattr(routes, "SMALL_STATES", 10)
-    report = check(ThreePhaseCommit(), "commit validity", reduce=True)
+    report = one_search(ThreePhaseCommit(), "commit validity", reduce=True)
     assert [stopped_by for *_, stopped_by in attempts(report)] == ["max_work", "max_states", "max_work", ""]
     assert report.outcome is Outcome.HOLDS
 
@@ -80,7 +81,7 @@ def test_with_late_timeouts_the_engines_otherwise_take_turns(monkeypatch):
 def test_a_search_that_has_reached_its_limit_is_not_repeated(monkeypatch):
     real_search, calls = TableEngine.search, []
     monkeypatch.setattr(TableEngine, "search", lambda *given: calls.append(given) or real_search(*given))
-    report = check(ThreePhaseCommit(), "commit validity", reduce=True, limits=Limits(max_states=5))
+    report = one_search(ThreePhaseCommit(), "commit validity", reduce=True, limits=Limits(max_states=5))
     assert (report.outcome, report.stopped_by, report.statistics.engine) == (
         Outcome.UNKNOWN,
         "max_states",
@@ -134,7 +135,7 @@ def test_an_assertion_decides_any_number_of_duplicates(monkeypatch):
 
 def test_an_abandoned_reduced_search_leaves_no_assumption():
     limits = Limits(max_states=150)
-    reduced = check(ThreePhaseCommit(), "commit validity", reduce=True, limits=limits)
+    reduced = one_search(ThreePhaseCommit(), "commit validity", reduce=True, limits=limits)
     assert attempts(reduced) == [
         ("first", "the reduced search", "max_states"),
         ("retry", "the table engine", ""),
@@ -156,7 +157,9 @@ def test_an_assertion_decides_any_number_of_duplicates_under_time_bounds(few_zon
 
 @pytest.mark.parametrize("promises", [[was_sent, once], [was_sent, once, few]])
 def test_zones_give_the_shortest_runs_and_decide_what_covering_does_not(few_zones, promises, tmp_path):
-    reduced, plain = (check(Pinging(), promises, duplicates=3, reduce=reduce) for reduce in (True, False))
+    reduced, plain = (
+        one_search(Pinging(), promises, duplicates=3, reduce=reduce) for reduce in (True, False)
+    )
     assert results(reduced) == results(plain)
     assert (reduced["once"].is_shortest, reduced["once"].times) == (True, plain["once"].times)
     assert "<html" in reduced.draw(tmp_path / "run.html").read_text(encoding="utf-8")
@@ -164,7 +167,7 @@ def test_zones_give_the_shortest_runs_and_decide_what_covering_does_not(few_zone
 
 def test_a_run_of_the_covering_search_is_explained_if_zones_do_not_reach_it(monkeypatch, tmp_path):
     monkeypatch.setattr(routes, "SMALL_ZONES", 1)
-    report = check(Pinging(), once, duplicates="any")
+    report = one_search(Pinging(), once, duplicates="any")
     assert (report["once"].length, report["once"].is_shortest) == (5, False)
     assert "<html" in report.draw(tmp_path / "run.html").read_text(encoding="utf-8")
 
@@ -177,7 +180,7 @@ def test_a_run_of_the_covering_search_is_explained_if_zones_do_not_reach_it(monk
     ],
 )
 def test_the_report_says_why_covering_does_not_apply(options, reason):
-    report = check(Pinging(), was_sent, reduce=True, **options)
+    report = one_search(Pinging(), was_sent, reduce=True, **options)
     assert report.outcome is Outcome.HOLDS
     assert report.statistics.engine_note == f"the covering search was not used: {reason}"
     assert report.statistics.attempts[0].obstacles == {"was sent": reason}
@@ -237,7 +240,7 @@ def check_with_a_new_engine(monkeypatch, *, skips_faults):
 
 
 def test_a_new_engine_needs_only_a_row_in_a_route(monkeypatch):
-    plain = check(TwoPhaseCommit(), ["agreement", "non-blocking"], crashes=1, symmetry=False)
+    plain = one_search(TwoPhaseCommit(), ["agreement", "non-blocking"], crashes=1, symmetry=False)
     report = check_with_a_new_engine(monkeypatch, skips_faults=False)
     assert results(report) == results(plain)
     assert report.statistics.engine_note == (

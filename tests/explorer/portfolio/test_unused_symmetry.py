@@ -2,8 +2,9 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Message, Node, Protocol, always, check, choice, durable, eventually, on
+from everyway import Message, Node, Protocol, always, choice, durable, eventually, on
 from everyway.reports import wording
 
 WORKERS = ("A", "B")
@@ -59,7 +60,7 @@ def lines_about_symmetry(report):
     ],
 )
 def test_the_reason_is_given(promise, options, reason):
-    assert lines_about_symmetry(check(Team(), promise, **options)) == [
+    assert lines_about_symmetry(one_search(Team(), promise, **options)) == [
         f"symmetry reduction was not used: {reason}"
     ]
 
@@ -79,9 +80,9 @@ def test_an_order_of_sends_is_named_only_if_it_is_the_cause(targets, reason):
     class UnfairTeam(Team):
         boss = Unfair
 
-    assert check(UnfairTeam(), once, crashes=1).statistics.asymmetry == reason
+    assert one_search(UnfairTeam(), once, crashes=1).statistics.asymmetry == reason
 
 
 @pytest.mark.parametrize("options", [{}, {"symmetry": False}])
 def test_nothing_is_said_if_it_was_used_or_switched_off(options):
-    assert lines_about_symmetry(check(Team(), once, crashes=1, **options)) == []
+    assert lines_about_symmetry(one_search(Team(), once, crashes=1, **options)) == []

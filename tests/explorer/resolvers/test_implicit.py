@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import Node, Outcome, Protocol, always, check, choice, durable, every_step, possible, simulate
 from everyway.testing import CounterexampleFound, assert_holds, assert_violated
@@ -65,25 +66,25 @@ def test_a_violated_implicit_promise_is_a_verdict_with_its_schedule(engine, prop
     assert report.explanation(report["below three"]).ways_out == ((), (), ())
     assert simulate(Counting(), properties, walks=2, engine=engine)["below three"].length == 3
     with pytest.raises(CounterexampleFound, match="below three violated in 3 steps: it counted to three"):
-        assert_holds(Counting(), properties, engine=engine)
+        assert_holds(Counting(), properties, engine=engine, crashes=0)
 
 
 @pytest.mark.parametrize("asked", [below_three, "below-three"])
 def test_a_requested_implicit_promise_is_reported_once_even_if_it_holds(asked):
-    assert outcomes(check(Counting(), asked)) == [("below three", "violated", 3)]
-    assert outcomes(check(Counting(2), asked)) == [("below three", "holds", None)]
+    assert outcomes(one_search(Counting(), asked)) == [("below three", "violated", 3)]
+    assert outcomes(one_search(Counting(2), asked)) == [("below three", "holds", None)]
 
 
 def test_another_property_of_the_same_name_does_not_hide_it():
-    report = check(Counting(), always(lambda world: True, name="below three"))
+    report = one_search(Counting(), always(lambda world: True, name="below three"))
     assert outcomes(report) == [("below three", "holds", None), ("below three (implicit)", "violated", 3)]
 
 
 @ENGINES
 def test_it_neither_delays_nor_hastens_the_end_of_a_search(engine):
-    early = check(Counting(100), reaches(1), stop_when_decided=True, engine=engine)
+    early = one_search(Counting(100), reaches(1), stop_when_decided=True, engine=engine)
     assert (early.stopped_by, outcomes(early)) == ("decided", [("small", "violated", 1)])
-    late = check(Counting(100), reaches(50), stop_when_decided=True, engine=engine)
+    late = one_search(Counting(100), reaches(50), stop_when_decided=True, engine=engine)
     assert outcomes(late) == [("small", "violated", 50), ("below three", "violated", 3)]
 
 
@@ -98,9 +99,9 @@ def test_a_green_verdict_says_that_it_was_left_undecided():
 
 
 def test_assert_violated_considers_only_the_requested_properties():
-    assert_violated(Counting(2), reaches(2), length=2)
-    assert_violated(Counting(), reaches(5), length=5)
+    assert_violated(Counting(2), reaches(2), crashes=0, length=2)
+    assert_violated(Counting(), reaches(5), crashes=0, length=5)
     with pytest.raises(
         AssertionError, match=r"fine was expected to be violated, but it holds.*below three violated"
     ):
-        assert_violated(Counting())
+        assert_violated(Counting(), crashes=0)

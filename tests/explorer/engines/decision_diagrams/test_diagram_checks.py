@@ -5,6 +5,7 @@ from typing import ClassVar
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from typer.testing import CliRunner
 
 from everyway import (
@@ -129,7 +130,7 @@ def _short_stages(monkeypatch):
 
 
 def test_a_deadlock_among_millions_of_states_is_found_and_replayed():
-    report = check(Philosophers(), engine="diagrams")
+    report = one_search(Philosophers(), engine="diagrams")
     pell_lucas = [2, 2]
     while len(pell_lucas) <= 20:
         pell_lucas.append(2 * pell_lucas[-1] + pell_lucas[-2])
@@ -139,7 +140,9 @@ def test_a_deadlock_among_millions_of_states_is_found_and_replayed():
 
 def test_the_report_equals_that_of_the_table_engine():
     options = {"crashes": 1, "restarts": 1, "losses": 1, "duplicates": 1, "symmetry": False}
-    tables, diagrams = (check(AbortAfterYes(), engine=engine, **options) for engine in ("auto", "diagrams"))
+    tables, diagrams = (
+        one_search(AbortAfterYes(), engine=engine, **options) for engine in ("auto", "diagrams")
+    )
     assert diagrams.findings == tables.findings != ()
     assert diagrams.statistics.action_counts == tables.statistics.action_counts
     assert [(one.outcome, one.length, one.is_shortest) for one in diagrams.verdicts] == [
@@ -190,7 +193,9 @@ class Resending(Protocol):
 
 
 def test_a_step_that_only_resends_is_learned_again_after_an_observer_is_merged():
-    tables, diagrams = (check(Resending(), [], engine=engine).statistics for engine in ("auto", "diagrams"))
+    tables, diagrams = (
+        one_search(Resending(), [], engine=engine).statistics for engine in ("auto", "diagrams")
+    )
     assert (diagrams.engine, diagrams.engine_note) == ("diagrams", "")
     assert (diagrams.states, diagrams.action_counts) == (tables.states, tables.action_counts)
 
@@ -210,7 +215,7 @@ class Overwriting(Shared):
 
 
 def test_a_variable_may_be_written_without_being_read():
-    report = check(Overwriting(), always(lambda state: state.x < 8, name="small"), engine="diagrams")
+    report = one_search(Overwriting(), always(lambda state: state.x < 8, name="small"), engine="diagrams")
     assert (report.statistics.engine, report.statistics.states) == ("diagrams", 4)
     assert [str(visit.action) for visit in report["small"].path[1:]] == ["reset", "copy"]
 
@@ -226,7 +231,9 @@ def test_a_path_that_may_not_be_the_shortest_says_so(monkeypatch):
 
 
 def test_json_names_the_engine_and_has_neither_depth_nor_state_limit():
-    result = CliRunner().invoke(app, ["check", "gray-lamport", "--engine", "diagrams", "--json"])
+    result = CliRunner().invoke(
+        app, ["check", "gray-lamport", "--crashes", "0", "--engine", "diagrams", "--json"]
+    )
     report = json.loads(result.stdout)
     wanted = {"states": 288, "transitions": 1_145, "depth": None, "engine": "diagrams", "engine_note": None}
     assert {key: report["statistics"][key] for key in wanted} == wanted
@@ -252,13 +259,13 @@ def test_json_names_the_engine_and_has_neither_depth_nor_state_limit():
 def test_what_diagrams_cannot_decide_is_enumerated_with_a_note(model, options, reason, monkeypatch):
     monkeypatch.setattr(events, "MAX_VALUES", 50)
     monkeypatch.setattr(search, "MAX_LEVELS", 5)
-    tables, diagrams = (check(model, engine=engine, **options) for engine in ("auto", "diagrams"))
+    tables, diagrams = (one_search(model, engine=engine, **options) for engine in ("auto", "diagrams"))
     assert diagrams.statistics.engine_note == f"the diagram engine was not used: {reason}"
     assert (diagrams.statistics.states, diagrams.outcome) == (tables.statistics.states, tables.outcome)
 
 
 def test_liveness_goes_to_the_table_engine_and_the_rest_stays():
-    report = check(Termination(processes=2), engine="diagrams")
+    report = one_search(Termination(processes=2), engine="diagrams")
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.HOLDS] * 3
     assert report.statistics.engine == "diagrams"
     assert report.statistics.engine_note == (
@@ -278,7 +285,7 @@ def test_an_error_of_the_model_comes_with_its_schedule():
         ModelError,
         match=r"(?s)ZeroDivisionError.*It occurs in the step after this schedule:\n  1. up\n  2. up$",
     ):
-        check(Counter(fails_at=2), natural, engine="diagrams")
+        one_search(Counter(fails_at=2), natural, engine="diagrams")
 
 
 @pytest.mark.parametrize(
@@ -303,12 +310,12 @@ def test_an_impure_predicate_is_refused():
         return True
 
     with pytest.raises(ModelError, match="calls"):
-        check(Philosophers(3), remembers, engine="diagrams")
+        one_search(Philosophers(3), remembers, engine="diagrams")
 
 
 @pytest.mark.usefixtures("_short_stages")
 def test_a_violation_in_an_infinite_space_is_found_between_stages():
-    report = check(Counter(), small, engine="diagrams", stop_when_decided=True)
+    report = one_search(Counter(), small, engine="diagrams", stop_when_decided=True)
     assert (report.stopped_by, report["small"].length, report["small"].is_shortest) == ("decided", 30, False)
 
 
@@ -363,8 +370,8 @@ def default_limit(monkeypatch):
 
 
 def test_diagrams_finish_a_check_that_stops_at_the_default_state_limit(default_limit):
-    report = check(TwoPhaseCommit(), crashes=1, limits=default_limit)
-    whole = check(TwoPhaseCommit(), crashes=1, symmetry=False)
+    report = one_search(TwoPhaseCommit(), crashes=1, limits=default_limit)
+    whole = one_search(TwoPhaseCommit(), crashes=1, symmetry=False)
     assert (report.is_complete, report.statistics.states) == (True, whole.statistics.states)
     assert [(one.outcome, one.length, one.why) for one in report.verdicts] == [
         (one.outcome, one.length, one.why) for one in whole.verdicts
@@ -376,7 +383,7 @@ def test_diagrams_finish_a_check_that_stops_at_the_default_state_limit(default_l
 
 @pytest.mark.usefixtures("default_limit")
 def test_a_lower_limit_is_respected():
-    report = check(TwoPhaseCommit(), crashes=1, limits=Limits(max_states=99))
+    report = one_search(TwoPhaseCommit(), crashes=1, limits=Limits(max_states=99))
     assert (report.stopped_by, report.statistics.engine_note) == ("max_states", "")
 
 

@@ -4,10 +4,12 @@ import errno
 import gc
 import itertools
 import weakref
+from functools import cache
 from types import SimpleNamespace
 
 import numpy as np
 import pytest
+from testkit.one_search import one_search
 
 from everyway import Limits, UsageError, check
 from everyway.explorer.engines.large import disk
@@ -19,12 +21,16 @@ def told(report):
     return report.outcome, report.statistics.states, report.statistics.transitions, report.statistics.depth
 
 
+@cache
+def told_in_memory():
+    return told(one_search(TwoPhaseCommit(), crashes=1, symmetry=False))
+
+
 def test_a_search_on_disk_resumes_from_its_checkpoint(tmp_path):
-    whole = check(TwoPhaseCommit(), crashes=1, symmetry=False)
     how = {"crashes": 1, "symmetry": False, "spill": tmp_path / "states", "checkpoints": tmp_path / "kept"}
     cut = check(TwoPhaseCommit(), limits=Limits(max_states=100), **how)
     assert cut.stopped_by == "max_states"
-    assert told(check(TwoPhaseCommit(), resumes=True, **how)) == told(whole)
+    assert told(check(TwoPhaseCommit(), resumes=True, **how)) == told_in_memory()
     assert not list((tmp_path / "states").iterdir())
 
 
@@ -48,21 +54,19 @@ def test_a_full_disk_ends_the_search_and_leaves_its_checkpoint(tmp_path, monkeyp
     assert stopped.stopped_by == "max_disk"
     assert stopped.outcome.value != "holds"
     assert "the disk was full" in stopped.stopped
-    assert told(check(TwoPhaseCommit(), resumes=True, **how)) == told(
-        check(TwoPhaseCommit(), crashes=1, symmetry=False)
-    )
+    assert told(check(TwoPhaseCommit(), resumes=True, **how)) == told_in_memory()
 
 
 @pytest.mark.parametrize("other", [{"search": "dfs"}, {"engine": "reference"}])
 def test_only_a_breadth_first_search_on_tables_keeps_states_on_disk(tmp_path, other):
     with pytest.raises(UsageError, match="breadth-first searches"):
-        check(TwoPhaseCommit(), spill=tmp_path, **other)
+        one_search(TwoPhaseCommit(), spill=tmp_path, **other)
 
 
 def test_a_folder_that_cannot_be_written_is_refused(tmp_path):
     (tmp_path / "file").write_text("")
     with pytest.raises(UsageError, match="cannot keep states in"):
-        check(TwoPhaseCommit(), spill=tmp_path / "file")
+        one_search(TwoPhaseCommit(), spill=tmp_path / "file")
 
 
 @pytest.mark.parametrize("width", [0, 3])

@@ -7,6 +7,7 @@ import sys
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.plain_systems import Graph, Move, fault, repair
 
 from everyway import (
@@ -20,7 +21,6 @@ from everyway import (
     System,
     Timeouts,
     always,
-    check,
     choice,
     every_step,
     never,
@@ -54,7 +54,7 @@ def test_two_actions_with_one_successor_are_two_steps():
 
 def test_a_step_property_sees_each_of_two_actions_with_one_successor():
     graph = Graph({0: [(Move("left"), 1), (Move("right"), 1)]})
-    report = check(
+    report = one_search(
         graph, [every_step(lambda before, action, after: action.name != "right", name="never right")]
     )
     assert report.outcome is Outcome.VIOLATED
@@ -64,20 +64,20 @@ def test_a_step_property_sees_each_of_two_actions_with_one_successor():
 def test_breadth_first_search_finds_the_shortest_path():
     graph = Graph({0: [1, 4], 1: [2], 2: [3], 3: [5], 4: [5], 5: []})
     reaches = possible(lambda state: state == 5, name="reaches five")
-    assert [visit.state for visit in check(graph, [reaches]).verdicts[0].path] == [0, 4, 5]
-    deep = check(graph, [reaches], search="dfs").verdicts[0]
+    assert [visit.state for visit in one_search(graph, [reaches]).verdicts[0].path] == [0, 4, 5]
+    deep = one_search(graph, [reaches], search="dfs").verdicts[0]
     assert [visit.state for visit in deep.path] == [0, 1, 2, 3, 5]
-    assert (check(graph, [reaches]).verdicts[0].is_shortest, deep.is_shortest) == (True, False)
+    assert (one_search(graph, [reaches]).verdicts[0].is_shortest, deep.is_shortest) == (True, False)
 
 
 def test_the_first_of_several_shortest_paths_is_taken():
-    path = check(DIAMOND, [never(lambda state: state == 3, name="never three")]).verdicts[0].path
+    path = one_search(DIAMOND, [never(lambda state: state == 3, name="never three")]).verdicts[0].path
     assert [visit.state for visit in path] == [0, 1, 3]
 
 
 def test_a_violated_step_is_the_last_of_its_path():
     shrinks = every_step(lambda before, _, after: after >= before, name="never shrinks")
-    path = check(Graph({0: [1, 2], 1: [2], 2: [0]}), [shrinks]).verdicts[0].path
+    path = one_search(Graph({0: [1, 2], 1: [2], 2: [0]}), [shrinks]).verdicts[0].path
     assert [visit.state for visit in path] == [0, 2, 0]
 
 
@@ -86,38 +86,38 @@ def test_a_violated_step_is_the_last_of_its_path():
 
 def test_a_deadlock_is_an_end_that_is_not_final():
     graph = Graph({0: [1, 2], 1: [], 2: []}, final={1})
-    report = check(graph)
+    report = one_search(graph)
     assert report["no deadlock"].outcome is Outcome.VIOLATED
     assert [visit.state for visit in report["no deadlock"].path] == [0, 2]
     assert report.statistics.ends == 2
-    assert check(Graph({0: [1, 2]}, final={1, 2})).outcome is Outcome.HOLDS
+    assert one_search(Graph({0: [1, 2]}, final={1, 2})).outcome is Outcome.HOLDS
 
 
 def test_without_is_final_no_state_is_a_deadlock():
-    report = check(Graph({0: [1]}), [])
+    report = one_search(Graph({0: [1]}), [])
     assert report.verdicts == ()
     assert report.statistics.ends == 1
 
 
 def test_a_final_state_with_successors_is_not_terminal():
-    assert check(Graph({0: [1], 1: [0]}, final=set())).outcome is Outcome.HOLDS
+    assert one_search(Graph({0: [1], 1: [0]}, final=set())).outcome is Outcome.HOLDS
 
 
 def test_enabled_faults_do_not_prevent_a_deadlock():
     # Without the fault nothing can happen in 1, and no promise may rely on a fault.
     graph = Graph({0: [1], 1: [(fault(), 2)], 2: []}, final={2})
-    report = check(graph)
+    report = one_search(graph)
     assert report["no deadlock"].outcome is Outcome.VIOLATED
     assert report["no deadlock"].length == 1
 
 
 def test_an_enabled_repair_prevents_a_deadlock():
     graph = Graph({0: [1], 1: [(repair(), 2)], 2: []}, final={2})
-    assert check(graph).outcome is Outcome.HOLDS
+    assert one_search(graph).outcome is Outcome.HOLDS
 
 
 def test_steps_that_change_nothing_do_not_hide_a_deadlock():
-    assert check(Graph({0: [1], 1: [1]}, final=set())).outcome is Outcome.VIOLATED
+    assert one_search(Graph({0: [1], 1: [1]}, final=set())).outcome is Outcome.VIOLATED
 
 
 class Note(Message):
@@ -152,9 +152,9 @@ class Relay(Protocol):
 
 
 def test_termination_is_distinguished_from_deadlock():
-    assert check(Relay(), []).outcome is Outcome.HOLDS
-    assert check(Relay(), [], faults=Faults(duplicates=1)).outcome is Outcome.HOLDS
-    stuck = check(Relay(), [], faults=Faults(losses=1))
+    assert one_search(Relay(), []).outcome is Outcome.HOLDS
+    assert one_search(Relay(), [], faults=Faults(duplicates=1)).outcome is Outcome.HOLDS
+    stuck = one_search(Relay(), [], faults=Faults(losses=1))
     assert stuck.outcome is Outcome.VIOLATED
     assert [str(visit.action) for visit in stuck["no deadlock"].path[1:]] == [
         "A: pass on",
@@ -163,14 +163,15 @@ def test_termination_is_distinguished_from_deadlock():
 
 
 def test_looking_for_deadlocks_may_be_switched_off():
-    assert check(Relay(), [], faults=Faults(losses=1), deadlock=False).verdicts == ()
+    assert one_search(Relay(), [], faults=Faults(losses=1), deadlock=False).verdicts == ()
 
 
 # Determinism.
 
 COUNTED = """
 import json
-from everyway import *
+from everyway import Faults, Limits
+from everyway.explorer import Check, explore
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.models.gray_lamport import TwoPhase
 
@@ -181,10 +182,10 @@ for protocol, options in [
     (TwoPhase(3), dict()),
 ]:
     for search in ("bfs", "dfs"):
-        report = check(protocol, search=search, limits=Limits(max_states=600), **options)
-        counts = report.statistics
+        explored = explore(Check.of(protocol, search=search, limits=Limits(max_states=600), **options))
+        counts = explored.statistics
         found.append([counts.states, counts.transitions, counts.depth, counts.ends])
-        for verdict in report.verdicts:
+        for verdict in explored.verdicts():
             path = [str(visit.action) for visit in verdict.path or ()]
             states = [str(visit.state) for visit in verdict.path or ()]
             found.append([verdict.property.name, verdict.outcome.value, path, states])
@@ -214,7 +215,7 @@ def test_counts_verdicts_and_traces_do_not_depend_on_the_hash_seed():
     [(Network.BAG, Timeouts.LATE), (Network.FIFO, Timeouts.EARLY), (Network.SET, Timeouts.NEVER)],
 )
 def test_breadth_first_and_depth_first_count_the_same(network, timeouts):
-    system = System(TwoPhaseCommit(), Faults(crashes=1), network=network, timeouts=timeouts)
+    system = System(TwoPhaseCommit(), Faults(crashes="1:C"), network=network, timeouts=timeouts)
     both = [Exploration(system, search=search).run() for search in ("bfs", "dfs")]
     assert set(both[0].states) == set(both[1].states)
     assert both[0].statistics.transitions == both[1].statistics.transitions

@@ -1,6 +1,7 @@
 """The explorer finds exactly the states that are published for Gray and Lamport's two-phase commit."""
 
 import pytest
+from testkit.one_search import one_search
 
 from everyway import Limits, Outcome, System, check
 from everyway.explorer import Exploration
@@ -36,13 +37,13 @@ def test_two_phase_commit_keeps_its_promises():
 
 @pytest.mark.parametrize("managers", [1, 2, 3])
 def test_committing_takes_three_steps_for_each_manager_and_one_decision(managers):
-    report = check(TwoPhase(managers))
+    report = one_search(TwoPhase(managers))
     assert report["all committed"].length == 3 * managers + 1
     assert report["all aborted"].length == managers
 
 
 def test_the_witness_of_a_possibility_ends_where_it_is_true():
-    path = check(TwoPhase(2))["all committed"].path
+    path = one_search(TwoPhase(2))["all committed"].path
     assert [path[-1].state[name].state for name in ("R1", "R2")] == [RM.COMMITTED, RM.COMMITTED]
     assert path[0].action is None
 

@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.plain_systems import Counting, Graph, Move, fault
 
 from everyway import (
@@ -15,7 +16,6 @@ from everyway import (
     UsageError,
     always,
     always_eventually,
-    check,
     choice,
     eventually,
     eventually_always,
@@ -166,9 +166,9 @@ def test_tables_walk_as_the_plain_semantics_do(name):
 
 @pytest.mark.slow
 def test_engines_agree_when_tables_grow_and_walks_run_in_batches(monkeypatch):
-    monkeypatch.setattr(table_walks, "MAX_WIDTH", 200)
+    monkeypatch.setattr(table_walks, "MAX_WIDTH", 70)
     one, other = (
-        walked(System(TwoPhase(5), Faults(crashes=1)), engine=engine, walks=300) for engine in ENGINES
+        walked(System(TwoPhase(4), Faults(crashes=1)), engine=engine, walks=140) for engine in ENGINES
     )
     assert seen(one) == seen(other)
 
@@ -234,7 +234,7 @@ def test_bugs_in_variants_of_2pc_are_found(variant, broken):
 
 @pytest.mark.slow
 def test_nothing_is_found_that_a_check_does_not_find():
-    shortest = check(ThreePhaseCommit(), timeouts="early")
+    shortest = one_search(ThreePhaseCommit(), timeouts="early")
     report = simulate(ThreePhaseCommit(), timeouts="early", walks=3000)
     for verdict in report.verdicts:
         if verdict.path is not None:

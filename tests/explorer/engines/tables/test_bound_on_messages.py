@@ -4,8 +4,9 @@ from collections import Counter
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Message, Node, Protocol, check, choice, durable, on, recoverable
+from everyway import Message, Node, Protocol, choice, durable, on, recoverable
 from everyway.explorer.engines.tables.search import TableSearch
 
 
@@ -47,14 +48,14 @@ class Counted(Orders):
     ids=str,
 )
 def test_it_prunes_the_states_with_a_longer_link(options):
-    bounded = check(Orders(), [], bound={"messages": 2}, **options).statistics
-    counted = check(Counted(), [], **options).statistics
+    bounded = one_search(Orders(), [], bound={"messages": 2}, **options).statistics
+    counted = one_search(Counted(), [], **options).statistics
     assert (bounded.states, bounded.pruned) == (counted.states, counted.pruned)
 
 
 def test_it_is_evaluated_for_the_links_that_exceed_it_and_not_for_their_contents():
     goal = recoverable(lambda world: world["a"].number < 3, name="goal")
-    bounded = check(Orders(), goal, bound={"messages": 2}, max_states=1).check
+    bounded = one_search(Orders(), goal, bound={"messages": 2}, max_states=1).check
     search = TableSearch(bounded.system, bounded.properties, symmetry=False).run()
     search.verdicts()
     assert search.statistics.states == 819

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Map,
@@ -18,7 +19,6 @@ from everyway import (
     Shared,
     action,
     always,
-    check,
     choice,
     durable,
     each,
@@ -143,7 +143,7 @@ def observed(pair):
 def test_equal_values_that_differ_are_refused(model, engine):
     for pair in PAIRS:
         with pytest.raises(ModelError, match="which are equal in Python"):
-            check(model(pair), [], engine=engine)
+            one_search(model(pair), [], engine=engine)
 
 
 def test_equal_arguments_of_an_action_are_refused():
@@ -160,7 +160,7 @@ def test_equal_arguments_of_an_action_are_refused():
     with pytest.raises(
         ModelError, match=r"the action stay: arguments\[0\] is 1 in one state and True in another"
     ):
-        check(Arguments(), promise)
+        one_search(Arguments(), promise)
 
 
 def test_symmetry_keeps_equal_values_of_different_places_apart():
@@ -181,7 +181,7 @@ def test_symmetry_keeps_equal_values_of_different_places_apart():
             now.flag[who] = to
 
     typed = always(lambda state: {type(one) for one in state.flag.values()} == {bool}, name="typed")
-    report = check(Mixed(), typed)
+    report = one_search(Mixed(), typed)
     assert (report.outcome, report.statistics.states, report.statistics.alike) == (
         Outcome.HOLDS,
         10,

@@ -1,8 +1,9 @@
 """Observers on tables reach the same states, although they are called once for all steps with equal reads."""
 
 from attrs import evolve, frozen
+from testkit.one_search import one_search
 
-from everyway import Message, Node, Observer, Protocol, System, check, choice, on, possible
+from everyway import Message, Node, Observer, Protocol, System, choice, on, possible
 from everyway.explorer.engines.tables.search import TableSearch
 
 
@@ -63,7 +64,9 @@ def lucky(world):
 
 
 def test_both_engines_reach_the_same_observer_states():
-    tables, reference = (check(Game(), possible(lucky), engine=engine) for engine in ("auto", "reference"))
+    tables, reference = (
+        one_search(Game(), possible(lucky), engine=engine) for engine in ("auto", "reference")
+    )
     assert tables.statistics.states == reference.statistics.states
     assert tables.statistics.transitions == reference.statistics.transitions
     assert tables.verdicts[0].length == reference.verdicts[0].length == 5

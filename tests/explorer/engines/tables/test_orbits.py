@@ -4,6 +4,7 @@ import random
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Limits,
@@ -40,7 +41,7 @@ def test_the_generators_reach_every_permutation():
 
 @pytest.mark.parametrize(("managers", "states"), [(5, 314), (6, 553)])
 def test_symmetry_is_proven_on_whole_orbits(managers, states):
-    report = check(TwoPhase(managers))
+    report = one_search(TwoPhase(managers))
     assert (report.outcome, report.statistics.states, report.statistics.sample) == (Outcome.HOLDS, states, "")
 
 
@@ -49,7 +50,7 @@ def test_a_promise_that_names_nodes_is_violated_as_without_symmetry(seed):
     names = random.Random(seed).sample(["R1", "R2", "R3", "R4", "R5"], 3)
     wanted = [RM.ABORTED, RM.WORKING, RM.PREPARED]
     promise = never(lambda world: [world[name].state for name in names] == wanted, name="named")
-    report = check(TwoPhase(5), promise, stop_when_decided=True)
+    report = one_search(TwoPhase(5), promise, stop_when_decided=True)
     assert (report["named"].length, report.statistics.alike) == (2, "")
 
 
@@ -72,14 +73,14 @@ def is_special(state) -> bool:
 
 
 def test_a_promise_about_one_state_of_an_orbit_is_violated():
-    assert check(Levels(), never(is_special, name="special"))["special"].length == 6
+    assert one_search(Levels(), never(is_special, name="special"))["special"].length == 6
 
 
 def test_a_promise_about_one_step_of_an_orbit_is_violated():
     promise = every_step(
         lambda _, act, after: act.arguments != ("D",) or sum(after.level.values()) < 3, name="d"
     )
-    assert check(Levels(), promise)["d"].length == 3
+    assert one_search(Levels(), promise)["d"].length == 3
 
 
 @frozen
@@ -109,7 +110,7 @@ class Collecting(Protocol):
 
 
 def test_a_handler_that_treats_one_set_of_names_differently_is_found():
-    report = check(Collecting(), never(lambda world: world["collector"].is_broken, name="broken"))
+    report = one_search(Collecting(), never(lambda world: world["collector"].is_broken, name="broken"))
     assert report["broken"].length == 4
     assert report.statistics.asymmetry.startswith("collector acts differently when")
 
@@ -127,7 +128,7 @@ bounded = always(lambda state: max(state.level.values()) <= 2, name="bounded")
 )
 def test_beyond_a_budget_the_verdict_says_that_symmetry_was_assumed(module, budget, what, monkeypatch):
     monkeypatch.setattr(module, budget, 5)
-    report = check(Levels(), bounded)
+    report = one_search(Levels(), bounded)
     sample = f"symmetry was assumed: it was tested for {what} on a sample of the 720 permutations"
     assert (report.statistics.states, report.statistics.sample) == (28, sample)
     assert [one.text.startswith(sample) for one in report.findings if one.is_assumption] == [True]

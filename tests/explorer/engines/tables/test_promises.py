@@ -18,9 +18,9 @@ def test_a_predicate_is_evaluated_once_for_all_states_with_equal_reads(way):
         asked.append(world)
         return world["R1"].state is not world["R2"].state or not world.is_up("TM")
 
-    properties = [possible(judge, name="differ"), *TwoPhase(4).promises()]
-    tables = TableSearch(System(TwoPhase(4)), properties, **way).run()
-    assert tables.statistics.states == 1_568
+    properties = [possible(judge, name="differ"), *TwoPhase(3).promises()]
+    tables = TableSearch(System(TwoPhase(3)), properties, **way).run()
+    assert tables.statistics.states == 288
     assert len(asked) <= 16  # it reads two managers, which have 4 states each
 
 

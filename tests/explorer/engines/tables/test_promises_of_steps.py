@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Kind,
@@ -12,7 +13,6 @@ from everyway import (
     Protocol,
     System,
     always,
-    check,
     choice,
     every_step,
     volatile,
@@ -40,9 +40,9 @@ def looks_at_nothing_at_first(before, action, after):
 
 @pytest.mark.parametrize("prop", [says_more_of_some, looks_at_nothing_at_first], ids=lambda prop: prop.name)
 def test_both_engines_agree_on_step_properties(prop):
-    by_hand = check(TwoPhase(), [prop], engine="reference", symmetry=False).verdicts[0]
+    by_hand = one_search(TwoPhase(), [prop], engine="reference", symmetry=False).verdicts[0]
     for symmetry in (True, False):
-        verdict = check(TwoPhase(), [prop], symmetry=symmetry).verdicts[0]
+        verdict = one_search(TwoPhase(), [prop], symmetry=symmetry).verdicts[0]
         assert (verdict.outcome, verdict.length) == (by_hand.outcome, by_hand.length)
 
 
@@ -96,5 +96,5 @@ class Calls(Protocol):
     ids=lambda prop: prop.name,
 )
 def test_cached_results_about_messages_are_dropped_when_a_new_channel_appears(one_at_a_time):
-    verdict = check(Calls(), [one_at_a_time]).verdicts[0]
+    verdict = one_search(Calls(), [one_at_a_time]).verdicts[0]
     assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, 4)

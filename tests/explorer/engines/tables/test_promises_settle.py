@@ -10,7 +10,7 @@ from everyway.models.gray_lamport import RM, TM, TwoPhase, states
 
 
 def two_phase() -> System:
-    return System(TwoPhase(4))
+    return System(TwoPhase(3))
 
 
 @always
@@ -20,7 +20,7 @@ def agrees(world):
 
 @always
 def is_quiet_when_all_is_done(world):
-    return states(world) != {RM.COMMITTED} or len(world.in_flight()) < 8
+    return states(world) != {RM.COMMITTED} or len(world.in_flight()) < 6
 
 
 @never

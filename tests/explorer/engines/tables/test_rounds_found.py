@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Limits,
@@ -9,7 +10,6 @@ from everyway import (
     Node,
     Outcome,
     Protocol,
-    check,
     choice,
     eventually,
     never,
@@ -68,8 +68,8 @@ class Game(Protocol):
 )
 def test_a_timeout_fires_in_a_livelock(options, outcome):
     bored = never(lambda world: world["T"].is_bored, name="bored")
-    assert check(Game(), bored, engine="reference", **options).outcome is outcome
-    assert check(Game(), bored, **options).outcome is outcome
+    assert one_search(Game(), bored, engine="reference", **options).outcome is outcome
+    assert one_search(Game(), bored, **options).outcome is outcome
 
 
 PHASES = 8
@@ -109,7 +109,7 @@ class Pollers(Protocol):
 
 
 def test_timeouts_fire_in_all_states_of_a_livelock_under_symmetry():
-    assert check(Pollers(), []).statistics.states == 1 + 2 * PHASES
+    assert one_search(Pollers(), []).statistics.states == 1 + 2 * PHASES
 
 
 @frozen
@@ -142,8 +142,8 @@ class Waiting(Protocol):
 @pytest.mark.parametrize("kind", [recoverable, eventually])
 def test_a_search_that_stops_before_it_finds_a_livelock_does_not_call_it_endless(kind):
     done = kind(lambda world: world["A"].place == 50, name="done")
-    assert check(Waiting(), done).outcome is Outcome.HOLDS
-    assert check(Waiting(), done, limits=Limits(max_states=20)).outcome is Outcome.UNKNOWN
+    assert one_search(Waiting(), done).outcome is Outcome.HOLDS
+    assert one_search(Waiting(), done, limits=Limits(max_states=20)).outcome is Outcome.UNKNOWN
 
 
 @frozen
@@ -169,5 +169,5 @@ class GivingUp(Protocol):
 
 def test_a_premature_timeout_in_an_undetected_livelock_can_be_replayed():
     patient = never(lambda world: world["A"].has_given_up, name="patient")
-    report = check(GivingUp(), patient, premature=1, limits=Limits(max_states=3))
+    report = one_search(GivingUp(), patient, premature=1, limits=Limits(max_states=3))
     assert (report.outcome, report["patient"].length) == (Outcome.VIOLATED, 1)

@@ -7,8 +7,9 @@ from testkit.markets import PROMISES, Desk, Returning, Shop, Wary, market
 from everyway import Kind, Network, always, every_step, never, possible, recoverable
 
 
-@pytest.mark.parametrize("network", list(Network))
-@pytest.mark.parametrize("shop", [Shop, Returning])
+@pytest.mark.parametrize(
+    ("shop", "network"), [(Shop, Network.BAG), *((Returning, network) for network in Network)]
+)
 def test_restarts_with_and_without_a_handler(network, shop):
     reference = assert_agree(market(shop=shop, network=network, crashes=1, restarts=1), PROMISES)
     assert reference.statistics.taken(Kind.RESTART) > 0

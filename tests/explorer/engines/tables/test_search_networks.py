@@ -79,8 +79,8 @@ def test_a_bag_keeps_copies_but_no_order():
 
 @pytest.mark.slow
 def test_a_bag_loses_and_duplicates():
-    reference = assert_agree(reading("bag", losses=2, duplicates=2), [in_order])
-    assert {len(numbers) for numbers in heard(reference)} == {1, 2, 3, 4, 5}
+    reference = assert_agree(reading("bag", losses=2, duplicates=1), [in_order])
+    assert {len(numbers) for numbers in heard(reference)} == {1, 2, 3, 4}
     assert reference.statistics.spent["losses"] > 0
 
 

@@ -2,7 +2,9 @@
 
 from unittest import mock
 
-from everyway import Outcome, Shared, action, check, eventually
+from testkit.one_search import one_search
+
+from everyway import Outcome, Shared, action, eventually
 from everyway.explorer.engines.tables import verdicts
 
 
@@ -26,7 +28,7 @@ def test_promises_at_a_boundary_share_one_graph():
         eventually(lambda state: state.is_done, name="ends"),
     ]
     with mock.patch.object(verdicts, "_graph", wraps=verdicts._graph) as built:
-        report = check(Retrying(), promises)
+        report = one_search(Retrying(), promises)
     found = [(verdict.outcome, verdict.rests_on_boundary) for verdict in report.verdicts]
     assert found == [(Outcome.HOLDS, False), (Outcome.UNKNOWN, True)]
     assert built.call_count == 1

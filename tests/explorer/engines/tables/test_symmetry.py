@@ -1,11 +1,13 @@
 """Symmetry: states that differ only in the names of interchangeable nodes count as one, and nothing else changes."""
 
 from collections.abc import Iterable
+from functools import cache
 from itertools import pairwise, permutations
 from typing import ClassVar
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Faults,
@@ -20,7 +22,6 @@ from everyway import (
     System,
     always,
     at_most,
-    check,
     choice,
     every_step,
     implements,
@@ -127,6 +128,11 @@ class Friends(Protocol):
         return [self.names]
 
 
+@cache
+def states_of_friends():
+    return Exploration(System(Friends()), limits=Everything).run().states
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("in_kernel", [True, False])
 def test_ties_that_matter_are_resolved(monkeypatch, in_kernel):
@@ -134,11 +140,10 @@ def test_ties_that_matter_are_resolved(monkeypatch, in_kernel):
         monkeypatch.setattr("everyway.explorer.engines.tables.symmetry.canonical.MAX_TIED_ORDERS", 0)
     everyone_has_chosen = possible(lambda world: all(node.likes for node in world), name="all chose")
     found = searched(Friends(), properties=[everyone_has_chosen])
-    plain = Exploration(System(Friends()), limits=Everything).run()
     assert in_kernel or found.symmetry.canonicalizer._exact, (
         "no row had ties that matter; the test shows nothing"
     )
-    assert found.statistics.states == orbits(plain.states, found.symmetry)
+    assert found.statistics.states == orbits(states_of_friends(), found.symmetry)
     assert found.verdicts()[0].length == 4
 
 
@@ -216,9 +221,8 @@ def test_tied_nodes_that_differ_are_tried_in_every_order():
 
 @pytest.mark.slow
 def test_all_renamings_of_a_state_have_one_canonical_row():
-    plain = Exploration(System(Friends()), limits=Limits(max_states=400)).run()
     found = searched(Friends())
-    for world in plain.states[::23]:
+    for world in states_of_friends()[:400:23]:
         numbers = set()
         for order in permutations(Friends.names):
             names = dict(zip(Friends.names, order, strict=True))
@@ -231,8 +235,8 @@ def test_all_renamings_of_a_state_have_one_canonical_row():
 
 
 def asymmetry(protocol, properties, **budgets):
-    report = check(protocol, properties, faults=Faults(**budgets), deadlock=False)
-    expected = check(protocol, properties, faults=Faults(**budgets), deadlock=False, symmetry=False)
+    report = one_search(protocol, properties, faults=Faults(**budgets), deadlock=False)
+    expected = one_search(protocol, properties, faults=Faults(**budgets), deadlock=False, symmetry=False)
     assert report.statistics.states == expected.statistics.states
     assert not report.statistics.alike
     assert [v.outcome for v in report.verdicts] == [v.outcome for v in expected.verdicts]
@@ -347,7 +351,8 @@ class TalkativeFriends(Friends):
 def test_the_order_of_sending_matters_on_ordered_networks():
     limits = Limits(max_depth=2)
     reports = {
-        network: check(TalkativeFriends(), [], network=network, limits=limits) for network in ("bag", "fifo")
+        network: one_search(TalkativeFriends(), [], network=network, limits=limits)
+        for network in ("bag", "fifo")
     }
     assert reports["bag"].statistics.alike == "A, B and C"
     assert "acts differently when B and C swap names" in reports["fifo"].statistics.asymmetry
@@ -503,14 +508,14 @@ def is_first_told(count, before, action):
     ids=lambda value: getattr(value, "name", ""),
 )
 def test_a_property_that_reads_name_dependent_details_of_a_step_is_detected(prop, length):
-    report = check(Counters(), prop)
+    report = one_search(Counters(), prop)
     assert [(verdict.outcome, verdict.length) for verdict in report.verdicts] == [(Outcome.VIOLATED, length)]
     assert report.statistics.asymmetry
 
 
 def test_an_observer_that_reads_the_label_of_a_step_is_detected():
     over = never(lambda world: world.observer("words").is_over and world["A"].count == 0, name="over")
-    report = check(Counters(is_watched=True), over)
+    report = one_search(Counters(is_watched=True), over)
     assert [(verdict.outcome, verdict.length) for verdict in report.verdicts] == [(Outcome.VIOLATED, 2)]
     assert "the observer words reads the labels or the order of steps" in report.statistics.asymmetry
 
@@ -540,17 +545,17 @@ class OneLeads(Protocol):
 
 def test_a_specification_with_only_some_of_the_initial_states_is_detected():
     first = implements(FirstLeads(), lambda world: next(node.id for node in world if node.leads))
-    report = check(OneLeads(), first)
+    report = one_search(OneLeads(), first)
     assert [(verdict.outcome, verdict.length) for verdict in report.verdicts] == [(Outcome.VIOLATED, 0)]
     assert (
         report.statistics.asymmetry
         == "'implements first leads' distinguishes initial states that differ only in names"
     )
-    assert check(OneLeads(), []).statistics.states == 1
+    assert one_search(OneLeads(), []).statistics.states == 1
 
 
 def test_a_node_named_in_a_fault_budget_is_not_interchangeable():
-    report = check(TwoPhaseCommit(3), [], faults=Faults(crashes=at_most(1, "P2")))
+    report = one_search(TwoPhaseCommit(3), [], faults=Faults(crashes=at_most(1, "P2")))
     assert report.statistics.alike == "P1 and P3"
 
 
@@ -562,13 +567,13 @@ class Misnamed(Friends):
 
 def test_an_unknown_node_is_refused():
     with pytest.raises(ModelError, match="interchangeable names 'Z'"):
-        check(Misnamed(), [])
+        one_search(Misnamed(), [])
 
 
 def test_no_symmetry_counts_every_state():
-    assert check(TwoPhase(3), symmetry=False).statistics.states == 288
-    assert check(TwoPhase(3)).statistics.states == 80
-    assert all(v.outcome is Outcome.HOLDS for v in check(TwoPhase(3)).verdicts)
+    assert one_search(TwoPhase(3), symmetry=False).statistics.states == 288
+    assert one_search(TwoPhase(3)).statistics.states == 80
+    assert all(v.outcome is Outcome.HOLDS for v in one_search(TwoPhase(3)).verdicts)
 
 
 def test_values_are_renamed_wherever_they_mention_a_node():
@@ -605,11 +610,11 @@ class Takers(Protocol):
     ("offers", "states"),
     [
         ((float("inf"), 0.5), 6),
-        ((check, searched), 6),
+        ((one_search, searched), 6),
         ((lambda: 1, lambda: 2), 7),  # functions are distinguished only by name
     ],
     ids=["infinity", "functions", "functions without a name"],
 )
 def test_nodes_may_hold_objects_without_a_repr(offers, states):
-    assert check(Takers(offers), []).statistics.states == states
-    assert check(Takers(offers), [], symmetry=False).statistics.states == 9
+    assert one_search(Takers(offers), []).statistics.states == states
+    assert one_search(Takers(offers), [], symmetry=False).statistics.states == 9

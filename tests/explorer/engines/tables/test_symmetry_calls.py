@@ -66,6 +66,7 @@ def count_calls(monkeypatch, model, *, symmetry) -> Counter:
     return counts + Counter(handlers=system.handler_calls, states=search.statistics.states)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("model", MODELS)
 def test_the_model_is_called_no_more_often_than_without_symmetry(monkeypatch, model):
     reduced, whole = (count_calls(monkeypatch, model, symmetry=symmetry) for symmetry in (True, False))

@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Faults,
@@ -176,5 +177,7 @@ def test_a_single_check_says_that_a_resend_was_withheld():
 
 
 def test_a_timeout_within_its_bounds_is_not_named_as_a_cause():
-    report = check(Lease(), exclusive, timing=Timing("1ms..", timeouts={"holder": "10ms", "server": "5ms"}))
+    report = one_search(
+        Lease(), exclusive, timing=Timing("1ms..", timeouts={"holder": "10ms", "server": "5ms"})
+    )
     assert report.trace(report.verdicts[0]).root_causes == ()

@@ -7,6 +7,7 @@ from functools import reduce
 import pytest
 from attrs import fields_dict, frozen
 from testkit.handover import Handover
+from testkit.one_search import one_search
 
 from everyway import (
     PASSED,
@@ -37,7 +38,7 @@ from everyway.language.semantics.deadline_slots import Expiry, deadlines_in
 
 
 def outcome(model, promise, **options):
-    return check(model, [promise], **{"crashes": 0} | options).verdicts[0].outcome.value
+    return one_search(model, [promise], **{"crashes": 0} | options).verdicts[0].outcome.value
 
 
 @frozen
@@ -257,7 +258,7 @@ class Record:
 def test_a_deadline_passes_within_any_immutable_container(wrap, unwrap):
     node = Misuser(lambda node: None if node.kept else node.become(kept=wrap(node.lease())), kept=None)
     passed = never(lambda world: bool(world["M"].kept) and unwrap(world["M"].kept).has_passed, name="passed")
-    assert check(Design((("M", node),)), [passed], crashes=0).verdicts[0].times[-1] == 10
+    assert one_search(Design((("M", node),)), [passed], crashes=0).verdicts[0].times[-1] == 10
 
 
 def test_too_many_running_deadlines_leave_the_promise_undecided():
@@ -313,12 +314,15 @@ class Relay(Node):
 )
 def test_only_nodes_that_read_the_same_deadline_need_skew(receivers, relay, expected):
     model = Design((("I", Granter(receivers)), ("R", relay), ("G", Gateway())))
-    assert outcome(model, never(lambda world: "expired" in world["G"].seen, name="expired")) == expected
+    expired = never(lambda world: "expired" in world["G"].seen, name="expired")
+    assert check(model, [expired], crashes=0).verdicts[0].outcome.value == expected
 
 
 def test_a_run_shows_when_each_deadline_was_made_and_when_it_passes():
     expired = never(lambda world: "expired" in world["G"].seen, name="expired")
-    report = check(Design((("I", Issuer()), ("G", Gateway()))), [expired], crashes=0, timing=Timing("5s"))
+    report = one_search(
+        Design((("I", Issuer()), ("G", Gateway()))), [expired], crashes=0, timing=Timing("5s")
+    )
     trace = report.trace(report.verdicts[0])
     assert [message.short_label for message in trace.messages] == [
         "token exp=7 s (exp from 2 s)",

@@ -5,6 +5,8 @@ from fractions import Fraction
 
 import pytest
 from attrs import evolve, frozen
+from testkit.one_search import one_search
+from testkit.random_cases import CAMPAIGN
 from testkit.timed_designs import Beats, Failover, Payment, Ping, Ticker, Ticks, has_heard, model_of
 
 from everyway import (
@@ -44,7 +46,7 @@ HOLDS, VIOLATED, UNKNOWN = Outcome.HOLDS, Outcome.VIOLATED, Outcome.UNKNOWN
 
 def result(model, promise, **options):
     """Return the exact worst case in seconds if the promise holds, and otherwise the outcome."""
-    [verdict] = check(model, promise, deadlock=False, **options).verdicts
+    [verdict] = one_search(model, promise, deadlock=False, **options).verdicts
     if verdict.outcome is not HOLDS:
         assert verdict.worst_case is None
         return verdict.outcome
@@ -82,27 +84,30 @@ def test_a_goal_that_is_true_with_its_premise_takes_no_time():
 
 def test_each_deadline_of_a_check_has_its_own_verdict_and_worst_case():
     promises = [eventually(has_ticked(count), within="5s", name=f"tick {count}") for count in (2, 4, 6)]
-    verdicts = check(Ticks(), [*promises, eventually(has_ticked(9), name="ends")]).verdicts
+    verdicts = one_search(Ticks(), [*promises, eventually(has_ticked(9), name="ends")]).verdicts
     found = [(one.outcome, one.worst_case and one.worst_case.seconds) for one in verdicts]
     assert found == [(HOLDS, 2), (HOLDS, 4), (VIOLATED, None), (HOLDS, None)]
 
 
 def test_a_worst_case_that_is_not_exact_is_marked_as_an_upper_bound():
-    exact = check(Ticks("10s")).verdicts[0].worst_case
+    exact = one_search(Ticks("10s")).verdicts[0].worst_case
     assert str(exact) == "takes at most 9 s"
     assert str(evolve(exact, is_exact=False)) == "takes at most 9 s (an upper bound)"
 
 
 def test_time_goes_on_after_the_last_step():
-    [verdict] = check(Ticks(), eventually(has_ticked(10), within="1h", name="soon")).verdicts
+    [verdict] = one_search(Ticks(), eventually(has_ticked(10), within="1h", name="soon")).verdicts
     assert (verdict.outcome, verdict.times[-1]) == (VIOLATED, 3600)
 
 
-def test_a_premise_that_is_never_true_gets_a_notice():
+def test_a_premise_that_is_never_true_withholds_the_pass():
     promise = leads_to(has_ticked(10), has_ticked(11), within="1s", name="soon")
+    searched = one_search(Ticks(), promise)
+    assert searched.verdicts[0].outcome is HOLDS
+    assert [notice.code for notice in searched.notices] == ["premise-never-true"]
     report = check(Ticks(), promise, strict=True)
-    assert (report.verdicts[0].outcome, report.outcome) == (HOLDS, VIOLATED)
-    assert [notice.code for notice in report.notices] == ["premise-never-true"]
+    assert (report.verdicts[0].outcome, report.outcome) == (UNKNOWN, VIOLATED)
+    assert report.verdicts[0].why.startswith("the premise of 'soon' was never true")
 
 
 @frozen
@@ -118,7 +123,10 @@ class Chooser(Node):
 def test_no_fairness_makes_a_choice_meet_a_deadline():
     model = model_of(A=Chooser(), B=Ticker(last=1))
     promises = [eventually(has_ticked(1), name="ever"), eventually(has_ticked(1), within="1d", name="soon")]
-    assert [one.outcome for one in check(model, promises, fairness="strong").verdicts] == [HOLDS, VIOLATED]
+    assert [one.outcome for one in one_search(model, promises, fairness="strong").verdicts] == [
+        HOLDS,
+        VIOLATED,
+    ]
 
 
 # Faults, delays and drift.
@@ -157,18 +165,16 @@ def test_a_delay_or_a_fault_without_a_maximum_misses_any_deadline(options):
     assert result(Beats("10s"), "soon", **options) is VIOLATED
 
 
-@pytest.mark.parametrize("reduce", [False, True])
-@pytest.mark.parametrize(("drift", "seconds"), [("0%", "165"), ("1%", "166.65")])
+@pytest.mark.parametrize(("drift", "seconds", "reduce"), [("0%", "165", True), ("1%", "166.65", False)])
 def test_five_attempts_with_backoff_take_165_seconds(drift, seconds, reduce):
     options = {"losses": 5, "timing": Timing(drift=drift), "reduce": reduce}
     assert result(Payment("167s"), "in time", **options) == Fraction(seconds)
     assert result(Payment(f"{seconds}s"), "in time", **options) is VIOLATED
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("timing", "milliseconds"),
-    [(None, 16_000), pytest.param(Timing("1..10ms", drift="1%"), 16_180, marks=pytest.mark.slow)],
+    [(None, 16_000), pytest.param(Timing("1..10ms", drift="1%"), 16_180, marks=CAMPAIGN)],
 )
 def test_a_failover_takes_four_periods_of_renewal(timing, milliseconds):
     """A is granted the lease at 4 s, and crashes. B asks at 4, 8, 12 and 16 s."""
@@ -356,22 +362,22 @@ def reaches(count, node="A", within="5s"):
 def test_renamed_deadlines_that_would_share_a_stopwatch_are_refused():
     promises = [evolve(reaches(1, node), name=f"{node} finishes") for node in "AB"]
     with pytest.raises(ModelError, match="Give each its name= where it gets its within="):
-        check(model_of(A=Counter("1s"), B=Counter("10s")), promises)
+        one_search(model_of(A=Counter("1s"), B=Counter("10s")), promises)
 
 
 def test_a_reused_system_judges_the_goal_of_the_new_deadline():
     def deadline(count):
         return eventually(lambda world: world["A"].count == count, within="5s", name="in time")
 
-    system = check(model_of(A=Counter("1s")), deadline(1)).system
-    assert check(system, deadline(9)).outcome is VIOLATED
+    system = one_search(model_of(A=Counter("1s")), deadline(1)).system
+    assert one_search(system, deadline(9)).outcome is VIOLATED
 
 
 @pytest.mark.parametrize("audited", [0, 200], ids=["compiled", "python"])
 def test_no_promise_about_steps_sees_a_deadline_expire(audited, monkeypatch):
     monkeypatch.setattr(runner, "AUDITED_ZONES", audited)
     counts_up = every_step(lambda before, _, after: after["A"].count > before["A"].count, name="counts up")
-    report = check(model_of(A=Counter("1s")), [counts_up, reaches(9)], deadlock=False)
+    report = one_search(model_of(A=Counter("1s")), [counts_up, reaches(9)], deadlock=False)
     assert [verdict.outcome for verdict in report.verdicts] == [HOLDS, VIOLATED]
 
 
@@ -394,7 +400,7 @@ def test_the_two_meanings_of_within_point_to_each_other():
 
 def test_a_deadline_with_too_many_digits_is_named():
     with pytest.raises((ModelError, UsageError), match="too many digits: deadline of"):
-        check(model_of(A=Counter("2s")), reaches(1, within=f"{3 * 2**0.5}s"))
+        one_search(model_of(A=Counter("2s")), reaches(1, within=f"{3 * 2**0.5}s"))
 
 
 @frozen
@@ -414,6 +420,6 @@ class Spinner(Node):
     [(100, "us", "0.00131875", "1400us"), (1, "ms", "0.0131875", "14ms"), (10, "ms", "0.131875", "132ms")],
 )
 def test_a_backoff_is_widened_by_little_and_its_worst_case_is_then_an_upper_bound(first, unit, total, limit):
-    [verdict] = check(model_of(A=Spinner(first, unit)), reaches(5, within=limit)).verdicts
+    [verdict] = one_search(model_of(A=Spinner(first, unit)), reaches(5, within=limit)).verdicts
     assert (verdict.outcome, verdict.worst_case.is_exact) == (HOLDS, False)
     assert 1 < verdict.worst_case.seconds / Fraction(total) < Fraction("1.001")

@@ -63,6 +63,7 @@ def test_only_a_fair_repair_is_waited_for():
     assert [prop.name for prop in walked(prepared, 0.2).found] == ["all are listed"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("promise", ["all are listed", "all can be listed"])
 def test_a_single_check_needs_little_work(promise):

@@ -2,9 +2,10 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.timed_designs import Ping, model_of
 
-from everyway import Node, Outcome, check, durable, eventually, never, on, timeout
+from everyway import Node, Outcome, durable, eventually, never, on, timeout
 
 
 @frozen
@@ -70,7 +71,7 @@ def has_expired(world):
 )
 def test_a_ttl_expires_on_time_despite_messages_to_itself(node):
     promises = [never(has_expired, name="stays"), eventually(has_expired, within="4s", name="expires")]
-    stays, expires = check(model_of(A=node, B=Silent()), promises).verdicts
+    stays, expires = one_search(model_of(A=node, B=Silent()), promises).verdicts
     assert (stays.outcome, stays.times[-1]) == (Outcome.VIOLATED, 3)
     assert (expires.outcome, expires.worst_case.seconds) == (Outcome.HOLDS, 3)
 
@@ -78,4 +79,4 @@ def test_a_ttl_expires_on_time_despite_messages_to_itself(node):
 @pytest.mark.parametrize("awaited", [[], ["A", "B"]], ids=["nobody", "itself and another"])
 def test_a_message_to_itself_restarts_a_timer_that_is_no_ttl(awaited):
     model = model_of(A=poller(lambda node: awaited), B=Silent())
-    assert check(model, never(has_expired)).outcome is Outcome.HOLDS
+    assert one_search(model, never(has_expired)).outcome is Outcome.HOLDS

@@ -2,6 +2,8 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
+from testkit.random_cases import CAMPAIGN
 from testkit.terminal_text import to_text
 
 from everyway import (
@@ -124,7 +126,7 @@ class Fenced(Unfenced):
 
 def outcome(model, promise, length="any", delay="0s", pauses=1, **faults):
     timing = Timing(delay, lasting={"pauses": length})
-    return check(model, [promise], pauses=pauses, timing=timing, **faults).verdicts[0].outcome.value
+    return one_search(model, [promise], pauses=pauses, timing=timing, **faults).verdicts[0].outcome.value
 
 
 @pytest.mark.parametrize(("length", "expected"), [("2.9s", "holds"), ("3s", "violated")])
@@ -133,6 +135,8 @@ def test_a_pause_falls_between_the_check_and_the_write(length, expected):
     assert outcome(Unfenced(), stale_write, length, "0..1s") == expected
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_fencing_survives_a_pause_of_any_length():
     assert outcome(Fenced(), stale_write, "any", "0..1s") == "holds"
 
@@ -337,7 +341,7 @@ class Heartbeats(Protocol):
     [
         ("1:A", 0, "pauses < 4 s"),
         ("2:A", 0, "pauses < 2 s"),
-        ("5:A", 0, "pauses < 800 ms"),
+        pytest.param("5:A", 0, "pauses < 800 ms", marks=CAMPAIGN),
         ("1:A", "1%", "pauses < 3.94 s"),
     ],
 )

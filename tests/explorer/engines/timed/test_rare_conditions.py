@@ -3,6 +3,7 @@
 import math
 
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.timed_designs import model_of
 
 from everyway import (
@@ -12,7 +13,6 @@ from everyway import (
     Outcome,
     Protocol,
     always_eventually,
-    check,
     choice,
     durable,
     eventually,
@@ -72,7 +72,7 @@ class Switched(Protocol):
 
 def test_the_same_write_stops_a_timer_only_beside_another_variable(monkeypatch):
     monkeypatch.setattr(runner, "AUDITED_ZONES", 0)
-    report = check(Switched(), never(lambda world: world["monitor"].has_alarm))
+    report = one_search(Switched(), never(lambda world: world["monitor"].has_alarm))
     assert (report.outcome, report.stopped_by == "audit") == (Outcome.VIOLATED, False)
 
 
@@ -93,7 +93,7 @@ def test_an_unfinished_exact_search_does_not_give_the_worst_case(monkeypatch):
     monkeypatch.setattr(runner, "AUDITED_ZONES", 0)
     monkeypatch.setattr(series, "WORST_CASE_WORK", -1)
     in_time = always_eventually(lambda world: world["A"].step == 0, within="20s")
-    [verdict] = check(model_of(A=Stepper()), in_time).verdicts
+    [verdict] = one_search(model_of(A=Stepper()), in_time).verdicts
     assert (verdict.worst_case.seconds, verdict.worst_case.is_exact) == (8, False)
 
 
@@ -129,7 +129,9 @@ class Server(Node):
 def test_fair_heals_do_not_keep_a_deadline_beyond_the_bound():
     served = eventually(lambda world: world["client"].is_served, within="5s")
     options = {"partitions": 1, "fairness": Fairness(heals="weak"), "bound": {"client.attempt": 2}}
-    assert check(model_of(client=Client(), server=Server()), served, **options).outcome is Outcome.VIOLATED
+    assert (
+        one_search(model_of(client=Client(), server=Server()), served, **options).outcome is Outcome.VIOLATED
+    )
 
 
 # Candidates for fair cycles.
@@ -154,4 +156,4 @@ class Wanderer(Node):
 
 def test_a_timed_loop_may_avoid_the_state_that_enables_a_strongly_fair_choice():
     done = eventually(lambda world: world["A"].place == "done")
-    assert check(model_of(A=Wanderer()), done, fairness="strong").outcome is Outcome.VIOLATED
+    assert one_search(model_of(A=Wanderer()), done, fairness="strong").outcome is Outcome.VIOLATED

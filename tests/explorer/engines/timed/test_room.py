@@ -5,10 +5,12 @@ import math
 import pytest
 from attrs import frozen
 from testkit import random_bounded_designs as designs
+from testkit.one_search import one_search
 from testkit.overflowing_designs import Backlog
 from testkit.random_bounded_designs import BoundedCase, Ping
+from testkit.timed_designs import model_of
 
-from everyway import Node, Outcome, Timing, always_eventually, check, durable, on, timeout
+from everyway import Node, Outcome, Timing, always_eventually, durable, on, timeout
 from everyway.explorer.engines.timed import runner, wider_bounds
 
 
@@ -59,7 +61,7 @@ def beating(monitor, limit=3, *, is_own=False, others=None, **options):
 def rebooting(forgets, length):
     nodes = {"main": designs.Primary(), "peer": designs.Replica(forgets, 1)}
     options = {"crashes": 1, "timing": Timing(lasting={"crashes": length})}
-    return BoundedCase(nodes, designs.keeps_data, options, "main.n", 5, False).check_within(5)
+    return one_search(model_of(**nodes), designs.keeps_data, network="fifo", bound={"main.n": 5}, **options)
 
 
 def codes(report):
@@ -118,7 +120,7 @@ def test_a_boundary_is_doubled_twice_although_each_exit_has_a_twin(period, outco
         def within_boundary(self, world):
             return world["producer"].sent <= 4
 
-    assert check(Bounded(period)).outcome is outcome
+    assert one_search(Bounded(period)).outcome is outcome
 
 
 @pytest.mark.sampled(1)

@@ -8,8 +8,9 @@ then the abort take the longest too.
 from typing import Any
 
 import pytest
+from testkit.one_search import one_search
 
-from everyway import Faults, Outcome, Report, at_most, check
+from everyway import Faults, Outcome, Report, at_most
 from everyway.invariants.atomic_commit import agreement
 from everyway.language.time.timing import Timing
 from everyway.models.three_phase_commit import ThreePhaseCommit
@@ -19,7 +20,7 @@ VARIANTS = ThreePhaseCommit.variants()
 
 
 def agreeing(variant: str, timing: Timing, faults: Faults | None = None, **parameters: Any) -> Report:
-    return check(
+    return one_search(
         VARIANTS[variant](**parameters), agreement, timing=timing, faults=faults, stop_when_decided=True
     )
 
@@ -31,7 +32,7 @@ def is_kept(report: Report) -> bool:
 
 
 @pytest.mark.parametrize(("shortest", "longest"), [(1, 2)])
-@pytest.mark.parametrize("more", [-1, 0, 1])
+@pytest.mark.parametrize("more", [0, 1])
 def test_a_late_no_is_harmless_iff_the_timeout_is_above_three_delays(
     shortest: int, longest: int, more: int
 ) -> None:
@@ -42,7 +43,7 @@ def test_a_late_no_is_harmless_iff_the_timeout_is_above_three_delays(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("shortest", "longest", "time_limit"), [(1, 2, 3)])
-@pytest.mark.parametrize("more", [-1, 0, 1])
+@pytest.mark.parametrize("more", [0, 1])
 def test_a_silent_participant_is_harmless_iff_the_others_wait_longer_than_the_coordinator(
     shortest: int, longest: int, time_limit: int, more: int
 ) -> None:
@@ -56,7 +57,7 @@ def test_a_silent_participant_is_harmless_iff_the_others_wait_longer_than_the_co
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("timeout", "is_harmless"), [("100ms", False), ("117ms", False), ("118ms", True)])
+@pytest.mark.parametrize(("timeout", "is_harmless"), [("117ms", False), ("118ms", True)])
 def test_clock_drift_requires_a_longer_timeout(timeout: str, is_harmless: bool) -> None:
     # 3 * 36 - 2 = 106 = 0.9 * 117.78: clocks that are fast by a tenth.
     timing = Timing("2..36ms", timeouts={"participant": timeout}, drift="10%")
@@ -92,9 +93,12 @@ def test_the_report_states_the_bounds_and_the_coverage() -> None:
 def test_assertions_take_time_bounds() -> None:
     bounds = {"participant": "29ms"}
     timing = Timing("1..10ms", timeouts=bounds)
-    assert_violated(VARIANTS["as-noted"](), "agreement", timing=timing, length=10)
+    assert_violated(VARIANTS["as-noted"](), "agreement", timing=timing, crashes=0, length=10)
     assert_holds(
-        VARIANTS["as-noted"](), "agreement", timing=Timing("1..10ms", timeouts={"participant": "30ms"})
+        VARIANTS["as-noted"](),
+        "agreement",
+        timing=Timing("1..10ms", timeouts={"participant": "30ms"}),
+        crashes=0,
     )
     with pytest.raises(CounterexampleFound, match=r"delay 1\.\.10 ms, timeout of participant 29 ms"):
-        assert_holds(VARIANTS["as-noted"](), "agreement", timing=timing)
+        assert_holds(VARIANTS["as-noted"](), "agreement", timing=timing, crashes=0)

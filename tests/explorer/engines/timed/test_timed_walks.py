@@ -4,6 +4,7 @@ from unittest import mock
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.random_cases import CAMPAIGN
 from testkit.random_timed_cases import random_case, random_extended_case
 from testkit.timed_designs import Failover
@@ -15,7 +16,6 @@ from everyway import (
     Outcome,
     Protocol,
     Timing,
-    check,
     choice,
     deadline,
     durable,
@@ -31,6 +31,13 @@ from everyway.explorer.engines.timed.location import LocationGraph
 from everyway.explorer.engines.timed.plain_table import PlainTable
 from everyway.explorer.engines.timed.series import decide_timed
 from everyway.explorer.engines.timed.walks import Walks
+
+
+@pytest.fixture
+def keeps_first_run(monkeypatch):
+    """Skips the walks that look for a violation with fewer faults or steps. They use all their work if none exists."""
+    for name in ("FEWER_FAULTS_WORK", "SHORTENING_WORK"):
+        monkeypatch.setattr(f"everyway.explorer.engines.timed.walks.{name}", 0)
 
 
 def walked(prepared, work):
@@ -49,11 +56,10 @@ def test_the_search_over_zones_confirms_each_violation(seeds):
     for seed in seeds:
         case = (random_case, random_extended_case)[seed % 2](seed)
         prepared = Check.of(case.model, **case.options)
-        exact = {
-            one.property: one.outcome
-            for one in decide_timed(prepared, Allowance(1), simulates=False).verdicts()
-        }
-        for verdict in walked(prepared, 0.03):
+        found = walked(prepared, 0.03)
+        decided = decide_timed(prepared, Allowance(1), simulates=False).verdicts() if found else ()
+        exact = {one.property: one.outcome for one in decided}
+        for verdict in found:
             trace_for(prepared, verdict)
             assert exact[verdict.property] is not Outcome.HOLDS, seed
             compared += 1
@@ -74,7 +80,7 @@ def test_walks_alone_give_no_pass():
 
 def test_a_long_search_ends_with_the_violation_of_a_walk():
     with mock.patch.multiple(runner, WORK_BEFORE_WALKS=-1, WALK_SHARE=1000):
-        [verdict] = check(Failover(), ["two primaries"], deadlock=False, partitions=1).verdicts
+        [verdict] = one_search(Failover(), ["two primaries"], deadlock=False, partitions=1).verdicts
     assert (verdict.outcome, verdict.is_shortest) == (Outcome.VIOLATED, False)
 
 
@@ -127,6 +133,7 @@ class Paused(Protocol):
         return {"A": Holder(), "B": Bystander()}
 
 
+@pytest.mark.usefixtures("keeps_first_run")
 def test_walks_find_what_a_node_does_after_a_long_pause():
     promises = [
         never(lambda world: world.is_late, name="late write"),

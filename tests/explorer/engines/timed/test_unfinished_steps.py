@@ -5,6 +5,7 @@ The holder's lease of 8 s begins at 0 s, and a rival takes the table over at 10 
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     LATER,
@@ -17,7 +18,6 @@ from everyway import (
     Process,
     Protocol,
     Timing,
-    check,
     choice,
     deadline,
     durable,
@@ -185,7 +185,7 @@ def stale_write(world):
 
 def report(model, promise=stale_write, length="any", pauses="1:A", **faults):
     timing = Timing("0s", lasting={"pauses": length})
-    return check(model, [promise], pauses=pauses, timing=timing, deadlock=False, **faults)
+    return one_search(model, [promise], pauses=pauses, timing=timing, deadlock=False, **faults)
 
 
 def outcome(holder, **options):
@@ -197,10 +197,15 @@ def both_searches(request, monkeypatch):
     monkeypatch.setattr(runner, "AUDITED_ZONES", request.param)
 
 
-@pytest.mark.usefixtures("both_searches")
-@pytest.mark.parametrize("holder", [Chooses, TimesOut, ReadsFirst, WritesFirst, WaitsForTheRow])
+@pytest.mark.parametrize(
+    ("holder", "python_zones"),
+    [(Chooses, 10_000), *((one, 1) for one in (Chooses, TimesOut, ReadsFirst, WritesFirst, WaitsForTheRow))],
+)
 @pytest.mark.parametrize(("length", "expected"), [("1.9s", "holds"), ("2s", "violated")])
-def test_the_margin_must_outlast_a_pause_between_the_test_and_the_write(holder, length, expected):
+def test_the_margin_must_outlast_a_pause_between_the_test_and_the_write(
+    holder, python_zones, length, expected, monkeypatch
+):
+    monkeypatch.setattr(runner, "AUDITED_ZONES", python_zones)
     assert outcome(holder, length=length) == expected
 
 
@@ -212,7 +217,7 @@ def test_the_margin_must_outlast_a_pause_between_the_test_and_the_write(holder, 
 def test_any_kind_of_handler_may_be_interrupted(holder, faults, length, expected):
     delay = "0..8s" if holder is ChecksTheRequest else "0s"
     timing = Timing(delay, lasting={"pauses": length})
-    found = check(Table(holder), [stale_write], pauses="1:A", timing=timing, deadlock=False, **faults)
+    found = one_search(Table(holder), [stale_write], pauses="1:A", timing=timing, deadlock=False, **faults)
     assert found.verdicts[0].outcome.value == expected
 
 

@@ -5,6 +5,7 @@ from fractions import Fraction
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.timed_designs import BackingOff, Payment, Ping, Pong, model_of
 
 from everyway import (
@@ -15,7 +16,6 @@ from everyway import (
     Outcome,
     Timing,
     always,
-    check,
     choice,
     durable,
     leads_to,
@@ -31,7 +31,7 @@ HOLDS, VIOLATED, UNKNOWN = Outcome.HOLDS, Outcome.VIOLATED, Outcome.UNKNOWN
 
 
 def verdict_of(model, promise, **options):
-    [verdict] = check(model, promise, deadlock=False, **options).verdicts
+    [verdict] = one_search(model, promise, deadlock=False, **options).verdicts
     return verdict
 
 
@@ -266,7 +266,7 @@ def test_a_duration_that_grows_without_end_needs_a_maximum_or_a_bound():
     model, counts = model_of(A=Doubler()), always(lambda world: world["A"].attempt >= 0)
     assert verdict_of(model, counts, bound={"A.attempt": 20}).outcome is HOLDS
     with pytest.raises(ModelError, match=r"Doubler\.retry.*maximum"):
-        check(model, counts)
+        one_search(model, counts)
 
 
 @frozen
@@ -276,7 +276,7 @@ class PlainRetrier(Retrier):
 
 def test_a_plain_field_that_changes_a_duration_is_refused():
     with pytest.raises(ModelError) as refusal:
-        check(model_of(A=PlainRetrier()), [])
+        one_search(model_of(A=PlainRetrier()), [])
     assert str(refusal.value).endswith(
         "Retrier.retry: its 'after' is 1 s at the start, but also 2 s. "
         "Declare the fields that change it with durable(...) or volatile(...)."
@@ -294,7 +294,7 @@ class Cache(Node):
 
 def test_the_refusal_of_a_timer_for_each_key_says_what_to_write():
     with pytest.raises(ModelError, match=r"Cache\.forget .* awaits 'order-1'") as refusal:
-        check(model_of(A=Cache()), [])
+        one_search(model_of(A=Cache()), [])
     assert str(refusal.value).splitlines()[-1] == (
         "There is no timer for each key of a set. Model one or two keys, and write a timeout for each: "
         '@timeout(after="2min", awaiting="id") on def forget_first(self), which returns None while that key is absent.'
@@ -342,6 +342,6 @@ def test_durations_from_fields_that_never_change_add_no_words_to_the_title_and_n
     options, added_bounds, zones
 ):
     stays_open = always(lambda world: world["C"].is_open)
-    result = as_json(check(model_of(A=Member(), C=Coordinator()), stays_open, **options))
+    result = as_json(one_search(model_of(A=Member(), C=Coordinator()), stays_open, **options))
     assert result["bounds"]["timing"] == f"timers: beat 3 s, evict 10 s; {added_bounds}"
     assert (result["is_complete"], result["statistics"]["states"]) == (True, zones)
