@@ -38,6 +38,8 @@ def test_a_lock_out_is_found_and_replays_with_its_times(promise, faults):
     assert len(trace.states[-1]["registry"].members) < 2
 
 
+@pytest.mark.campaign
+@pytest.mark.slow
 def test_a_lock_out_that_needs_suspicions_and_drops_is_found():
     prepared = Check.of(Pruning(), **PARTITION)
     trace = trace_for(prepared, walked(prepared, 0.5).verdict(prepared.properties[0]))
