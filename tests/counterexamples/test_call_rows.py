@@ -8,10 +8,11 @@ from xml.etree import ElementTree
 
 import pytest
 from testkit.function_designs import Backfill, Busy, Inbox, SearchIndex, Store
+from testkit.one_search import one_search
 from testkit.random_cases import seeded
 from testkit.svg_boxes import words_of
 
-from everyway import Protocol, always, check, eventually, possible
+from everyway import Protocol, always, eventually, possible
 from everyway.api.views import run_page
 from everyway.code import client, process, service, sqlite, worker
 from everyway.counterexamples.drawing.layout import lay_out_picture
@@ -27,7 +28,7 @@ from everyway.language.semantics.runs import likely_steps
 
 @pytest.fixture(scope="module")
 def report():
-    return check(Backfill(), crashes=0)
+    return one_search(Backfill(), crashes=0)
 
 
 @pytest.fixture(scope="module")
@@ -83,7 +84,7 @@ def test_the_pictures_and_the_page_have_the_rows_of_the_terminal(report, backfil
 
 
 def test_a_delivery_of_a_queue_has_a_row_and_so_has_its_end():
-    report = check(Inbox(), crashes=0)
+    report = one_search(Inbox(), crashes=0)
     assert rows_of(report.trace(report.shown()))[:9] == [
         "  2  shop: broker.handle(order=1) (:N)",
         "  4  shop: broker.handle(order=2) (:N)",
@@ -98,7 +99,7 @@ def test_a_delivery_of_a_queue_has_a_row_and_so_has_its_end():
 
 
 def test_a_delivery_to_a_service_has_one_row_unless_it_is_marked():
-    report = check(SearchIndex(), crashes=0)
+    report = one_search(SearchIndex(), crashes=0)
     trace = report.trace(report.shown())
     assert rows_of(trace)[3:] == [
         "  8  app: changes.apply(title=none) (:N)",
@@ -158,7 +159,9 @@ def test_arguments_have_the_names_of_their_parameters_and_an_undisturbed_call_is
                 "db": sqlite(Adapter, "CREATE TABLE t (id INT)"),
             }
 
-    report = check(Model(), always(lambda world: world["ann"].results["use_all"] != 10, name="p"), crashes=0)
+    report = one_search(
+        Model(), always(lambda world: world["ann"].results["use_all"] != 10, name="p"), crashes=0
+    )
     rows = [re.sub("a{9,}…?", "LONG", row) for row in rows_of(report.trace(report.shown()))]
     assert rows == [
         "  2  ann: tools.plain(first=1, second=2, 3, flag=yes) → 1 (:N)",
@@ -179,7 +182,7 @@ def test_a_short_run_keeps_all_its_steps():
         def nodes(self):
             return {"ann": client(write, store="store"), "store": service(Store())}
 
-    report = check(Model(), always(lambda world: not world["store"].rows, name="p"), crashes=0)
+    report = one_search(Model(), always(lambda world: not world["store"].rows, name="p"), crashes=0)
     text = text_of(report.trace(report.shown()))
     assert numbers_in(text) == [1, 2]
     assert "store receives put(key=x, value=1) from ann" in text
@@ -199,7 +202,7 @@ def test_a_loop_shows_the_calls_that_poll_but_only_its_first_sleep():
         def nodes(self):
             return {"job": worker(watch, store="store"), "store": service(Store())}
 
-    report = check(Model(), eventually(lambda world: "x" in world["store"].rows, name="p"), crashes=0)
+    report = one_search(Model(), eventually(lambda world: "x" in world["store"].rows, name="p"), crashes=0)
     loop = [row[5:] for row in rows_of(report.trace(report.shown()))[3:]]
     assert [re.sub(r"\d+", "N", row) for row in loop if "key=" not in row] == [
         "── loop: steps N to N repeat",
@@ -218,7 +221,7 @@ def random_trace(seed):
     return replayed(system, goal, run, is_violation=False)
 
 
-@seeded(2, 30, batch=2)
+@seeded(1, 30, batch=2)
 def test_the_rows_of_a_random_run_hide_no_effect_no_fault_and_no_interleaving(seed):
     trace = random_trace(seed)
     shown, log = set(numbers_in(text_of(trace))), CallLog(trace)

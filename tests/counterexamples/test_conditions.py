@@ -8,9 +8,10 @@ import pytest
 from attrs import frozen
 from hypothesis import strategies
 from testkit.causes import counterexample
+from testkit.one_search import one_search
 from testkit.random_cases import tried
 
-from everyway import Message, Node, Protocol, Shared, action, always, check, choice, on, volatile
+from everyway import Message, Node, Protocol, Shared, action, always, choice, on, volatile
 from everyway.counterexamples.conditions.instrumentation import instrumented
 from everyway.counterexamples.conditions.recorders import Evaluation, logging_conditions
 from everyway.counterexamples.values.expressions import format_comparison
@@ -191,7 +192,7 @@ def test_a_condition_is_shown_once_at_its_latest_step():
         def nodes(self):
             return {"till": Till()}
 
-    report = check(Shop(), always(lambda world: world["till"].charges < 2, name="once"))
+    report = one_search(Shop(), always(lambda world: world["till"].charges < 2, name="once"))
     assert [str(condition) for step in report.trace(report.shown()).steps for condition in step.deciding] == [
         "self.charges >= 0 is true: 1 >= 0",
     ]

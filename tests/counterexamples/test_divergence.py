@@ -4,15 +4,16 @@ import inspect
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Shared, action, always, check
+from everyway import Shared, action, always
 from everyway.counterexamples.drawing.annotations import step_notes
 from everyway.models import acid, outbox, paxos, raft, raft_server, split_brain, two_phase_commit
 from everyway.testing import load_module
 
 
 def counterexample(model, *promise, **options):
-    report = check(model, *promise, **options)
+    report = one_search(model, *promise, stop_when_decided=True, **options)
     return report.trace(report.shown())
 
 
@@ -69,6 +70,7 @@ def test_raft_does_not_grant_the_second_vote():
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_paxos_marks_the_prepare_request_that_overwrites_a_chosen_value():
     trace = counterexample(paxos.NotesAdopt(proposers=3, learners=0), "agreement")
     assert step_notes(trace) == {
@@ -126,6 +128,7 @@ def test_an_unedited_copy_does_not_diverge(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_no_step_of_paxos_claims_a_rule_that_the_copy_lacks(tmp_path):
     mine = edited_copy(paxos, "proposal.number >= self.promised", "proposal.number >= 1", tmp_path)
     trace = counterexample(mine.Paxos(learners=0), "agreement")
@@ -152,7 +155,7 @@ def test_a_variant_of_a_copy_does_not_blame_the_variant_for_an_edit(tmp_path):
 
 
 def test_a_note_blames_the_commit_and_not_a_message_that_never_arrives():
-    trace = counterexample("raft", "leader completeness", variant="commit-at-once", stop_when_decided=True)
+    trace = counterexample("raft", "leader completeness", variant="commit-at-once")
     assert trace.divergence.note == "In the standard protocol, S1 keeps commit = 0."
 
 

@@ -2,8 +2,9 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Map, Node, Protocol, check, choice, durable, eventually, possible, recoverable
+from everyway import Map, Node, Protocol, choice, durable, eventually, possible, recoverable
 
 
 @frozen
@@ -31,7 +32,7 @@ def quorum(world):
 
 
 def notes_on_maps(asker, promise):
-    report = check(Poll(asker), promise)
+    report = one_search(Poll(asker), promise)
     return [note.partition(".")[0] for note in report.trace(report.shown()).notes if "Map" in note]
 
 

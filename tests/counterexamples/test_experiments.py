@@ -5,6 +5,7 @@ import itertools
 import pytest
 from attrs import frozen
 from testkit.causes import Bank, causes, counterexample, waiting
+from testkit.one_search import one_search
 
 from everyway import (
     Fairness,
@@ -15,7 +16,6 @@ from everyway import (
     System,
     action,
     always,
-    check,
     choice,
     durable,
     each,
@@ -187,7 +187,7 @@ class Workshop(Shared):
 
 
 def test_a_deadlock_shows_the_guard_of_an_action_that_never_runs():
-    report = check(Workshop())
+    report = one_search(Workshop())
     assert waiting(report.trace(report.shown())) == [
         'work(1) is disabled: now.route == "long" is false: short == long'
     ]

@@ -2,10 +2,11 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.racing_designs import HEARTBEAT, two_lead
 from testkit.terminal_text import to_text
 
-from everyway import Message, Node, Protocol, Timing, always, check, choice, durable, on, timeout, volatile
+from everyway import Message, Node, Protocol, Timing, always, choice, durable, on, timeout, volatile
 from everyway.api.views.run_page import page_data
 from everyway.counterexamples.drawing.annotations import frame_of
 from everyway.counterexamples.drawing.layout import lay_out_picture
@@ -13,7 +14,7 @@ from everyway.reports.wording import describe_violation
 
 
 def run_of(model, promise, **options):
-    report = check(model, promise, **options)
+    report = one_search(model, promise, **options)
     return report, report.trace(report.verdicts[0])
 
 

@@ -4,16 +4,17 @@ from xml.etree import ElementTree
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.terminal_text import to_text
 
-from everyway import Message, Node, Protocol, always, check, choice, durable, on
+from everyway import Message, Node, Protocol, always, choice, durable, on
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.models import acid, base_store, duel, paxos, raft, split_brain, three_phase_commit
 
 
 def run_of(model, promise, **faults):
-    report = check(model, promise, stop_when_decided=True, **faults)
+    report = one_search(model, promise, stop_when_decided=True, **faults)
     return report.trace(report.verdicts[0])
 
 

@@ -5,10 +5,11 @@ import re
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.racing_code import Counting
 from testkit.shop import Buy, Store
 
-from everyway import Faults, Node, Protocol, System, check, choice, durable, never
+from everyway import Faults, Node, Protocol, System, choice, durable, never
 from everyway.api.schedules import follow, spell, spell_exactly, spell_run, unknown_name
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.replaying.replay import replayed
@@ -58,7 +59,7 @@ def test_a_schedule_matches_only_its_own_run(name):
 
 
 def test_a_schedule_without_tags_or_with_the_texts_of_a_report_is_followed():
-    report = check(Store(), "first-wins", crashes=0)
+    report = one_search(Store(), "first-wins", crashes=0)
     trace = report.trace(report.shown())
     tagged = spell_run((step.action for step in trace.steps), trace.states)
     assert tagged[-2] == "db receives read-stock from shop: read [worker 2 of shop]"
@@ -129,7 +130,7 @@ def test_a_picture_draws_a_message_that_a_healed_partition_has_held_up():
 
 
 def test_a_picture_draws_each_kind_of_message_that_a_partition_cuts_off():
-    report = check("3pc", "agreement", partitions=1)
+    report = one_search("3pc", "agreement", partitions=1)
     trace = report.trace(report.shown())
     assert trace.steps[5].kind is Kind.PARTITION
     assert [(group.step, group.text) for group in lay_out_picture(trace).stopped] == [

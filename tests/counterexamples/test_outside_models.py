@@ -9,10 +9,10 @@ from functools import cache
 from pathlib import Path
 
 import pytest
+from testkit.one_search import one_search
 from testkit.outside_cases import CASES
 from testkit.terminal_text import to_text
 
-from everyway import check
 from everyway.counterexamples.drawing.layout import lay_out
 from everyway.counterexamples.explaining.explanation import causes_and_writes
 
@@ -22,7 +22,7 @@ FOLDER = Path(__file__).with_name("outside_models")
 @cache
 def counterexample(name):
     model, faults, *_ = CASES[name]
-    report = check(
+    report = one_search(
         getattr(importlib.import_module(f"outside_models.{name}"), model)(), deadlock=False, **faults
     )
     return report.trace(report.shown())

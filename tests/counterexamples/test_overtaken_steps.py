@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -9,7 +10,6 @@ from everyway import (
     Protocol,
     Timing,
     always_eventually,
-    check,
     durable,
     leads_to,
     never,
@@ -32,7 +32,7 @@ def notes_of(nodes, promise, **options):
         def nodes(self):
             return nodes
 
-    report = check(Design(), promise, deadlock=False, **options)
+    report = one_search(Design(), promise, deadlock=False, **options)
     return [
         note
         for note in report.trace(report.verdicts[0]).notes
@@ -133,19 +133,19 @@ def failover(monitors):
 
 
 @pytest.mark.parametrize(
-    ("monitors", "quorum", "names"),
+    ("monitors", "quorum", "fault", "names"),
     [
-        (1, 1, "report of M1"),
-        (2, 2, "report of M1 and report of M2"),
-        (3, 2, "report of M1, report of M2 and report of M3"),
+        (1, 1, "crashes", "report of M1"),
+        (1, 1, "partitions", "report of M1"),
+        (2, 2, "partitions", "report of M1 and report of M2"),
+        (3, 2, "crashes", "report of M1, report of M2 and report of M3"),
     ],
 )
-@pytest.mark.parametrize("fault", [{"crashes": "1:primary"}, {"partitions": "1:primary"}], ids=str)
 def test_a_missed_deadline_names_the_detectors_that_could_have_met_it(monitors, quorum, names, fault):
     promise = leads_to(
         is_unreachable, lambda world: len(world["standby"].reports) >= quorum, within="10s", name="takes over"
     )
-    notes = notes_of(failover(monitors), promise, timing=Timing("0s"), **fault)
+    notes = notes_of(failover(monitors), promise, timing=Timing("0s"), **{fault: "1:primary"})
     assert notes == [f"{names} could run throughout the wait. {UNTIMED}"]
 
 

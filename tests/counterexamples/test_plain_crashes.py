@@ -1,6 +1,7 @@
 """A crash is shown with the handler and the erased values that matter, and no others."""
 
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.terminal_text import to_text
 
 from everyway import (
@@ -8,7 +9,6 @@ from everyway import (
     Message,
     Node,
     Protocol,
-    check,
     durable,
     eventually,
     on,
@@ -78,13 +78,13 @@ class Rollout(Protocol):
 
 
 def test_a_plain_crash_replaces_one_within_a_handler_that_writes_nothing():
-    report = check(Rollout(), crashes=1, restarts=1)
+    report = one_search(Rollout(), crashes=1, restarts=1)
     trace = report.trace(report["deployed"])
     assert [str(step.action) for step in trace.steps[3:]] == ["server crashes", "server restarts"]
 
 
 def test_the_cause_names_only_the_erased_value_that_the_goal_needs():
-    report = check(Rollout(), crashes=1, restarts=1)
+    report = one_search(Rollout(), crashes=1, restarts=1)
     cause = describe_cause(report.trace(report["deployed"]))
     assert cause == "the crash of server in step 4, which erases draining = True"
 
@@ -105,7 +105,7 @@ def test_a_trap_after_a_crash_says_why_the_restart_does_not_help():
             return {"deployer": Deployer(), "server": AnswersOnce()}
 
     promise = recoverable(lambda world: world["deployer"].phase == "done", name="done")
-    report = check(OneAnswer(), promise, crashes=1, restarts=1)
+    report = one_search(OneAnswer(), promise, crashes=1, restarts=1)
     text = " ".join(to_text(report.trace(report["done"])).split())
     assert "server receives drain from deployer and ignores it" in text
     assert "self.is_drained is true" in text

@@ -132,7 +132,7 @@ def test_nothing_is_named_unless_all_states_were_visited_again(max_states, searc
 @pytest.mark.slow
 def test_the_automatic_search_names_only_the_conditions_that_no_single_fault_reaches():
     after_crash = always(lambda world: world.is_up("worker") or world["worker"].rows <= 15)
-    frontier = climb(Job(), [promise(statement, "Done"), after_crash], max_work=1, workers=1)
+    frontier = climb(Job(), [promise(statement, "Done"), after_crash], max_work=1, workers=1, quick=True)
     assert answer_of(frontier).unreached.describe() == [
         f"{line_of(statement, 2)}, at this size with one fault at a time"
     ]

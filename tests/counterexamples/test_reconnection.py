@@ -2,8 +2,9 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Message, Node, Protocol, always, check, choice, durable, on
+from everyway import Message, Node, Protocol, always, choice, durable, on
 
 
 class Item(Message):
@@ -43,5 +44,5 @@ def no_gap(world):
     ("network", "note"), [("connection", "the connection breaks; the next send reconnects"), ("fifo", "")]
 )
 def test_a_loss_breaks_only_a_connection(network, note):
-    report = check(Stream(), no_gap, losses=1, network=network)
+    report = one_search(Stream(), no_gap, losses=1, network=network)
     assert [step.note for step in report.trace(report["no gap"]).steps if step.is_fault] == [note]

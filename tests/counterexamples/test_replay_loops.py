@@ -4,9 +4,10 @@ import re
 
 import pytest
 from attrs import evolve
+from testkit.one_search import one_search
 from testkit.terminal_text import to_text
 
-from everyway import Fairness, Faults, check
+from everyway import Fairness, Faults
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.replaying.replay import ReplayError, replayed
 from everyway.json_report import as_json
@@ -15,7 +16,7 @@ from everyway.models.duel import Duel, something_is_accepted
 
 @pytest.fixture(scope="module")
 def report():
-    return check(Duel(), something_is_accepted)
+    return one_search(Duel(), something_is_accepted)
 
 
 @pytest.fixture(scope="module")
@@ -54,7 +55,7 @@ def test_pictures_mark_the_loop(trace):
 
 
 def test_a_run_that_stops_is_described_without_a_loop():
-    report = check(Duel(proposers=1), something_is_accepted, faults=Faults(losses=1))
+    report = one_search(Duel(proposers=1), something_is_accepted, faults=Faults(losses=1))
     (verdict,) = report.verdicts
     trace = report.trace(verdict)
     assert verdict.loop == verdict.length == 2

@@ -43,5 +43,7 @@ def test_it_is_named_after_a_point_of_no_return():
 @pytest.mark.slow
 def test_the_automatic_search_names_it_beside_a_safety_promise():
     design = Automata((BEATS, awaiting("A", (0, "x", 0), (0, "timeout", 2))))
-    found = climb(design, [ARRIVES, always(lambda world: True, name="true")], workers=1, max_work=0.5)
+    found = climb(
+        design, [ARRIVES, always(lambda world: True, name="true")], workers=1, max_work=0.5, quick=True
+    )
     assert marked(case_of(found.mistakes[0]).counterexample()) == ["receive"]

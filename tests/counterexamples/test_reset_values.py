@@ -2,8 +2,9 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Message, Node, Protocol, always, check, choice, never, on, volatile
+from everyway import Message, Node, Protocol, always, choice, never, on, volatile
 
 
 class TakeOver(Message): ...
@@ -38,7 +39,7 @@ class Handover(Protocol):
 
 @pytest.mark.parametrize("faults", [{"crashes": 1, "restarts": 1}, {"wipes": 1}])
 def test_the_step_names_the_value_that_comes_from_nodes(faults):
-    report = check(Handover(), **faults)
+    report = one_search(Handover(), **faults)
     trace = report.trace(report["one leader"])
     notes = [step.note for step in trace.steps if step.is_fault]
     assert notes == ["resets to role = leader from nodes(), not to the default"]
@@ -46,6 +47,6 @@ def test_the_step_names_the_value_that_comes_from_nodes(faults):
 
 def test_a_reset_to_the_default_needs_no_note():
     b_is_down = never(lambda world: not world.is_up("B"), name="down")
-    report = check(Handover(), b_is_down, crashes=1)
+    report = one_search(Handover(), b_is_down, crashes=1)
     trace = report.trace(report["down"])
     assert [step.story for step in trace.steps] == ["B crashes"]

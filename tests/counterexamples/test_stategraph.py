@@ -6,11 +6,11 @@ import shutil
 
 import pytest
 from attrs import evolve, frozen
+from testkit.one_search import one_search
 
 from everyway import (
     UsageError,
     always,
-    check,
     eventually,
     recoverable,
 )
@@ -49,7 +49,7 @@ class Door:
 
 
 def door_graph(promise=NO_RUST):
-    report = check(Door(), promise)
+    report = one_search(Door(), promise)
     verdict = report.shown()
     return whole_space(report.check, None if verdict is None else report.trace(verdict))
 
@@ -90,7 +90,7 @@ def at_goal(place):
 
 
 def test_the_states_of_a_loop_are_coloured():
-    report = check(Fork(), eventually(at_goal))
+    report = one_search(Fork(), eventually(at_goal))
     graph = whole_space(report.check, report.trace(report.shown()))
     coloured = {
         state.lines[-1]: state.status for state in graph.states if state.status is not Status.ORDINARY
@@ -99,7 +99,7 @@ def test_the_states_of_a_loop_are_coloured():
 
 
 def test_the_graph_of_a_run_goes_on_into_its_trap():
-    report = check(Door(), recoverable(lambda door: door == "open", name="opens"))
+    report = one_search(Door(), recoverable(lambda door: door == "open", name="opens"))
     assert as_state_graph(report.trace(report.shown())).states[-3:] == (
         GraphState(("state = locked",)),
         GraphState(("state = keyless",), Status.BAD),
@@ -194,7 +194,7 @@ def in_time(time):
 
 
 def late_run(clock):
-    report = check(clock, in_time, stop_when_decided=True)
+    report = one_search(clock, in_time, stop_when_decided=True)
     return report.trace(report.shown())
 
 

@@ -4,8 +4,9 @@ import itertools
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import LATER, Message, Node, Protocol, check, choice, durable, never, on, recoverable
+from everyway import LATER, Message, Node, Protocol, choice, durable, never, on, recoverable
 from everyway.counterexamples.drawing.annotations import describe_ending, frame_of
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.run_graph_svg import run_graph_svg
@@ -17,7 +18,7 @@ from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 def run_of(model, promise, **options):
-    report = check(model, promise, **options)
+    report = one_search(model, promise, **options)
     return report.system, report.trace(report.shown())
 
 
@@ -63,7 +64,7 @@ def test_the_subtitle_keeps_the_never_of_a_promise(docstring, subtitle):
         return world["C"].decision is not None and "C has decided"
 
     a_decision.__doc__ = docstring
-    report = check(TwoPhaseCommit(participants=1), never(a_decision), crashes=0)
+    report = one_search(TwoPhaseCommit(participants=1), never(a_decision), crashes=0)
     assert frame_of(report.trace(report.verdicts[0])).promise == subtitle
 
 
@@ -131,7 +132,7 @@ class BlockedWrites(Protocol):
 
 @pytest.mark.parametrize("promises", [[], [recoverable(BlockedWrites().is_final, name="stored")]])
 def test_a_request_that_is_put_off_for_ever_is_drawn(promises):
-    report = check(BlockedWrites(), *promises)
+    report = one_search(BlockedWrites(), *promises)
     (blocked,) = lay_out_picture(report.trace(report.shown())).stopped
     assert blocked.text.endswith("to store is never handled")
 

@@ -1,19 +1,18 @@
 """Each step is described in one sentence that needs no picture."""
 
-import pytest
+from testkit.one_search import one_search
 
-from everyway import Faults, System, check
+from everyway import Faults, System
 from everyway.counterexamples.replaying.replay import replayed
 from everyway.counterexamples.trace import Cause
 from everyway.counterexamples.wording.sentences import capitalized, describe_write
-from everyway.explorer import Exploration
 from everyway.invariants.atomic_commit import agreement, non_blocking
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 def story(system, prop):
-    (verdict,) = Exploration(system, [prop]).run().verdicts()
+    verdict = one_search(system, prop, stop_when_decided=True).shown()
     run = [(visit.action, visit.state) for visit in verdict.path]
     return [step.story for step in replayed(system, prop, run).steps]
 
@@ -25,7 +24,6 @@ def test_a_crash_in_the_middle_of_sending_says_what_was_not_sent():
     ]
 
 
-@pytest.mark.slow
 def test_partitions_and_timeouts_are_described():
     told = story(System(ThreePhaseCommit(), Faults(partitions=1)), agreement)
     assert told[5:8] == [
@@ -44,7 +42,7 @@ def test_written_values_are_described_without_brackets():
 
 
 def test_a_refusal_in_the_library_is_not_told_as_its_handlers_name():
-    report = check("duel", "something is accepted")
+    report = one_search("duel", "something is accepted")
     stories = [step.story for step in report.trace(report.shown()).steps if "receives accept" in step.story]
     assert [story.partition(" and ")[2].split()[0] for story in stories] == ["refuses", "refuses"]
 

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.terminal_text import to_text
 from testkit.timed_designs import Payment, model_of
 
@@ -13,7 +14,6 @@ from everyway import (
     Message,
     Node,
     Timing,
-    check,
     deadline,
     durable,
     eventually_always,
@@ -82,7 +82,7 @@ EVICTION = model_of(worker=Worker(), master=Master())
 
 
 def trace_of(model, promise, **options):
-    report = check(model, promise, deadlock=False, **options)
+    report = one_search(model, promise, deadlock=False, **options)
     return report.trace(report.verdicts[0])
 
 
@@ -131,7 +131,7 @@ def test_the_first_of_many_equal_losses_stands_for_all():
 
 def test_a_fault_without_which_the_timer_fires_too_is_not_marked():
     model = model_of(worker=Worker(), master=Master(), bystander=Worker())
-    report = check(model, evicted, deadlock=False, crashes="1:worker", pauses="1:bystander")
+    report = one_search(model, evicted, deadlock=False, crashes="1:worker", pauses="1:bystander")
     trace = report.trace(report.verdicts[0])
     system, [(_, start), *_] = report.check.system, schedule_of(trace)
     assert isinstance(system, System)
@@ -192,7 +192,7 @@ def late(world):
 
 def test_a_pause_that_interrupts_a_timeout_is_named_with_the_deadline_that_it_outlasts():
     model = model_of(writer=Writer(), store=Store())
-    report = check(model, late, deadlock=False, pauses="1:writer")
+    report = one_search(model, late, deadlock=False, pauses="1:writer")
     trace = report.trace(report.verdicts[0])
     assert [step.kind for step in trace.steps if step.paused] == [Kind.TIMEOUT]
     assert causes_of(trace) == ["the pause of writer, during which store's deadline lease passes"]

@@ -5,6 +5,7 @@ import itertools
 from xml.etree import ElementTree
 
 import pytest
+from testkit.one_search import one_search
 from testkit.racing_designs import (
     HEARTBEAT,
     JOB,
@@ -18,7 +19,7 @@ from testkit.racing_designs import (
 from testkit.svg_boxes import words_of
 from testkit.terminal_text import to_text
 
-from everyway import Timing, check, eventually
+from everyway import Timing, eventually
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.mermaid import to_mermaid
 from everyway.counterexamples.drawing.svg import to_svg
@@ -35,7 +36,7 @@ CHECKS = {
 @functools.cache
 def trace_of(name):
     model, promise, options = CHECKS[name]
-    report = check(model, promise, deadlock=False, **options)
+    report = one_search(model, promise, deadlock=False, **options)
     return report.trace_with_remedies(report.verdicts[0])
 
 

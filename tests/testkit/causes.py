@@ -2,12 +2,13 @@
 
 from attrs import frozen
 
-from everyway import Message, Node, Protocol, always, check, choice, durable, on
+from everyway import Message, Node, Protocol, always, choice, durable, on
 from everyway.counterexamples.explaining.explanation import cause_sections
+from testkit.one_search import one_search
 
 
 def counterexample(model, *names, **options):
-    report = check(model, *names, deadlock=False, **options)
+    report = one_search(model, *names, deadlock=False, **options)
     return report.trace(report.shown())
 
 
