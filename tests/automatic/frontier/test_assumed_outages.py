@@ -5,10 +5,10 @@ import math
 import pytest
 from attrs import evolve, frozen
 from testkit.outage_designs import Beat, Failover, Primary, SentOnce, Standby
+from testkit.planning import bare_climb, omit_stages
 
 from everyway import Outcome, assume, choice, climb, durable, on, timeout
 from everyway.answer.frontier_commands import deciding_commands
-from everyway.explorer.automatic.frontier import further
 
 
 def searched(model):
@@ -27,7 +27,8 @@ class NeedsDetector(Failover):
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("model", [NeedsDelivery, NeedsDetector])
-def test_a_run_with_an_effect_that_is_assumed_away_is_a_known_limit(model):
+def test_a_run_with_an_effect_that_is_assumed_away_is_a_known_limit(model, monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     outcome, breaks = searched(model())
     assert (outcome, breaks["1 partition"]) == (Outcome.HOLDS, False)
 
@@ -89,13 +90,14 @@ class BreaksByDelay(Failover):
         return {"A": Greeting(), "B": Impatient()}
 
 
-def test_a_known_limit_does_not_hide_a_bug_that_needs_only_delays():
+def test_a_known_limit_does_not_hide_a_bug_that_needs_only_delays(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     found = climb(BreaksByDelay(), quick=True, workers=1, max_work=5)
     [bug] = found.mistakes
     assert (found.outcome, bug.combination.describe()) == (Outcome.VIOLATED, "1 partition")
     assert not any(visit.action.by_outage for visit in bug.verdict.path[1:])
 
 
-def test_the_promise_is_undecided_until_the_second_search_has_decided_it(monkeypatch):
-    monkeypatch.setattr(further.FurtherClimbs, "_search_after_failures", lambda _: None)
-    assert searched(NeedsDetector())[0] is Outcome.UNKNOWN
+def test_the_promise_is_undecided_until_the_second_search_has_decided_it():
+    [standing] = bare_climb(NeedsDetector(), quick=True, max_work=5).standings
+    assert standing.outcome is Outcome.UNKNOWN

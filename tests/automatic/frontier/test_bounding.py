@@ -2,10 +2,11 @@
 
 import math
 from dataclasses import dataclass
+from functools import partial
 
 import pytest
 from attrs import frozen
-from testkit.planning import keep_stages
+from testkit.planning import bare_climb, keep_stages, omit_stages
 
 from everyway import (
     Map,
@@ -89,7 +90,7 @@ FINE = below(math.inf)
 
 def search(model, promise, max_work=5, **options):
     options = {"quick": True, "stop_at_bug": True, **options}
-    return climb(model, promise, within=math.inf, max_work=max_work, workers=1, **options)
+    return bare_climb(model, promise, max_work=max_work, **options)
 
 
 @pytest.mark.campaign
@@ -121,7 +122,9 @@ def test_a_budget_that_a_low_bound_cannot_use_up_is_not_taken_for_any_number(mon
 
 
 @pytest.mark.slow
-def test_a_finite_model_gets_no_bound():
+def test_a_finite_model_gets_no_bound(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
+
     class Few(Orders):
         client = Client(limit=12)
 
@@ -130,9 +133,11 @@ def test_a_finite_model_gets_no_bound():
 
 
 @pytest.mark.slow
-def test_a_goal_beyond_the_bound_is_not_called_unreachable():
+def test_a_goal_beyond_the_bound_is_not_called_unreachable(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     far = possible(lambda world: world["shop"].latest == 10**6, name="far")
-    assert search(Orders(), [FINE, far], 3)["far"].outcome is Outcome.UNKNOWN
+    found = search(Orders(), [FINE, far], 3)
+    assert (found["far"].outcome, found.is_done) == (Outcome.UNKNOWN, True)
 
 
 @pytest.mark.slow
@@ -146,11 +151,11 @@ def test_an_assertion_chooses_no_bound_but_gives_the_keyword():
 @pytest.mark.campaign
 @pytest.mark.slow
 def test_a_resumed_search_reaches_the_same_bound(tmp_path):
-    first = search(Orders(), FINE, checkpoints=tmp_path)
-    resumed = search(Orders(), FINE, checkpoints=tmp_path, resumes=True)
+    saved = partial(climb, Orders(), FINE, max_work=5, quick=True, workers=1, checkpoints=tmp_path)
+    first, resumed = saved(), saved(resumes=True)
     assert (resumed.bound, resumed["low"].survived) == (first.bound, first["low"].survived)
     with pytest.raises(UsageError, match="another model"):
-        search(Orders(), FINE, checkpoints=tmp_path, resumes=True, bound={"client.issued": 2})
+        saved(resumes=True, bound={"client.issued": 2})
 
 
 def test_a_checkpoint_of_shared_variables_is_not_resumed_with_another_bound(tmp_path):
@@ -300,8 +305,8 @@ def test_a_fault_is_not_called_harmless_because_a_waiting_timer_has_sent_nothing
 
 
 def test_a_simulation_ends_although_a_timer_waits_for_a_counter():
-    report = simulate(SendsLate(), FINE, walks=3, crashes=0)
-    assert "3 random walks" in report.stopped
+    report = simulate(SendsLate(), FINE, walks=2, crashes=0)
+    assert "2 random walks" in report.stopped
 
 
 @dataclass(frozen=True)

@@ -199,12 +199,12 @@ class Sleeping(Silent):
 
 
 def test_notices_that_no_check_refutes_are_reported_and_fail_a_strict_search():
-    found, strict = search(Sleeping()), search(Sleeping(), strict=True)
+    found, strict = search(Sleeping(), quick=True), search(Sleeping(), quick=True, strict=True)
     assert [one.code for one in found.findings] == ["timeouts-never-fired"]
     assert found.notices == (found.findings[0].text,)
     assert found.notices[0] in frontier_page(found)
     assert (exit_code(found), exit_code(strict)) == (0, 1)
-    assert search(Silent(), strict=True).outcome is Outcome.HOLDS
+    assert search(Silent(), quick=True, strict=True).outcome is Outcome.HOLDS
 
 
 def test_a_fault_that_was_asked_for_and_cannot_occur_is_a_notice():
@@ -215,7 +215,9 @@ def test_a_fault_that_was_asked_for_and_cannot_occur_is_a_notice():
 
 
 def test_a_restricted_budget_is_an_assumption():
-    assert search(Silent(), faults=Faults(crashes="1:A")).assumptions == ("crashes affect only A",)
+    assert search(Silent(), faults=Faults(crashes="1:A"), quick=True).assumptions == (
+        "crashes affect only A",
+    )
 
 
 def test_an_impure_promise_is_refused():
@@ -329,7 +331,7 @@ class Spinning(Silent):
 @pytest.mark.slow
 def test_a_mutant_that_never_returns_is_left_out(monkeypatch):
     monkeypatch.setattr(mutation, "MUTANT_TIME_SHARE", 0)
-    found = strength(Spinning(), within=10_000, workers=1, frontier=search(Spinning()))
+    found = strength(Spinning(), within=10_000, workers=1, frontier=search(Spinning(), quick=True))
     assert found.left >= 1
     assert "takes 'left' for 'left - 1'" not in [one.words for one in found.attempts]
     assert not found.is_interrupted

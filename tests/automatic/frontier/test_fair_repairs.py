@@ -3,12 +3,14 @@
 import json
 import math
 import shlex
-from functools import cache
+from functools import cache, partial
 from unittest import mock
 
 import pytest
 from attrs import evolve, frozen
 from rich.console import Console
+from testkit.planning import bare_climb, omit_stages
+from testkit.random_cases import campaign_except
 from typer.testing import CliRunner
 
 from everyway import (
@@ -34,13 +36,14 @@ from everyway.answer import repairs
 from everyway.answer.dead_nodes import advise_on_repairs
 from everyway.answer.frontier_commands import further_commands
 from everyway.answer.repair_advice import describe_results_with_repairs
-from everyway.cli.frontier_summary import summarize_standings
+from everyway.cli.frontier_summary import printing_frontier, summarize_standings
+from everyway.cli.options import ReportOptions
 from everyway.cli.program import app
 from everyway.explorer.automatic.frontier.checks import tasks
 from everyway.explorer.automatic.frontier.frontier import Ending
 from everyway.invariants import atomic_commit
 from everyway.invariants.atomic_commit import Decision, Vote
-from everyway.reports.frontier_json import as_json
+from everyway.reports.frontier_json import as_json, exit_code
 from everyway.reports.frontier_table import cell, footnotes
 from everyway.reports.frontier_verdict import describe_outcome
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
@@ -122,8 +125,7 @@ search_once = cache(search)
 ENDS = {kind: kind(ends) for kind in (eventually, recoverable)}
 
 
-@pytest.mark.sampled(2)
-@pytest.mark.parametrize("kind", [eventually, recoverable])
+@pytest.mark.parametrize("kind", campaign_except(ENDS, eventually))
 @pytest.mark.parametrize(
     ("model", "effect", "fails"),
     [(Right, "unless {} restarts", False), (Wrong, "even if crashed nodes restart", True)],
@@ -149,22 +151,21 @@ def test_a_partition_that_heals_gets_its_own_answer():
 
 @pytest.mark.campaign
 def test_the_second_search_uses_the_tables_of_the_first():
-    def count_tables():
+    def count_tables(run):
         with mock.patch.object(tasks, "CachedChecker", wraps=tasks.CachedChecker) as built:
-            return search(Right).repair_work > 0, built.call_count
+            return run(Right()).repair_work > 0, built.call_count
 
-    has_searched, tables = count_tables()
-    with mock.patch("everyway.explorer.automatic.frontier.further.FurtherClimbs._search_after_failures"):
-        assert (has_searched, count_tables()) == (True, (False, tables))
+    has_searched, tables = count_tables(search)
+    alone = partial(bare_climb, max_work=1, quick=True, stop_at_bug=True)
+    assert (has_searched, count_tables(alone)) == (True, (False, tables))
 
 
-def test_a_declared_limit_does_not_hide_the_run_with_a_restart(monkeypatch):
-    monkeypatch.setattr("everyway.cli.automatic_search.strength", lambda *_, **__: None)
-    result = CliRunner().invoke(
-        app, ["check", f"{__file__}:Limited", "--quick", "--on=1", "--max-work=1", "-v"]
-    )
-    text = " ".join(result.stdout.split())
-    assert result.exit_code == 0, text
+def test_a_declared_limit_does_not_hide_the_run_with_a_restart(capsys):
+    found = search_once(Limited)
+    with printing_frontier(found, ReportOptions(verbose=True), ["m.py"]):
+        pass
+    text = " ".join(capsys.readouterr().out.split())
+    assert exit_code(found) == 0, text
     assert "! ends: violated by 1 crash with restart" in text
     assert text.rpartition("Known limit: ")[2].startswith(
         'the failure of "ends" remains after 1 crash with restart; no unexpected violation was found.'
@@ -175,7 +176,8 @@ class WithoutRestarts(Wrong):
     assumes = (assume("ends", restarts=0),)
 
 
-def test_a_declared_limit_is_no_part_of_the_bug():
+def test_a_declared_limit_is_no_part_of_the_bug(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     assert describe_outcome(search(WithoutRestarts)).endswith("never restarts.")
 
 
@@ -204,7 +206,9 @@ def test_one_edit_serves_all_promises_and_keeps_the_declared_fairness():
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize("assumptions", [(), (assume("recovery", crashes=0),)])
 @pytest.mark.parametrize(("base", "outcome"), [(Right, Outcome.HOLDS), (Wrong, Outcome.VIOLATED)])
-def test_recovery_passes_only_the_design_that_recovers(base, outcome, assumptions):
+def test_recovery_passes_only_the_design_that_recovers(base, outcome, assumptions, monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
+
     class Commit(base):
         assumes = assumptions
 
@@ -263,7 +267,9 @@ def test_a_promise_that_the_goal_stays_reachable_gets_the_keyword_too():
         assert_survives(Right, recoverable(ends), crashes=1, restarts=1)
 
 
-def test_an_assumption_of_no_crashes_beside_fair_restarts_is_pointed_out():
+def test_an_assumption_of_no_crashes_beside_fair_restarts_is_pointed_out(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
+
     class Contradictory(Limited):
         fairness = Fairness(restarts="weak", heals="weak")
 
@@ -303,7 +309,7 @@ def test_a_declared_limit_on_blocking_says_that_recovery_is_not_checked():
     assert search(MayBlock, atomic_commit.non_blocking, atomic_commit.recovery).outcome is Outcome.VIOLATED
 
 
-@pytest.mark.parametrize("kind", [eventually, recoverable])
+@pytest.mark.parametrize("kind", campaign_except(ENDS, eventually))
 def test_compare_tells_a_design_that_recovers_from_one_that_does_not(kind):
     found = {model: search_once(model, ENDS[kind]) for model in (Right, Wrong)}
     with mock.patch("everyway.api.compare.climb", lambda model, *_, **__: found[type(model)]):

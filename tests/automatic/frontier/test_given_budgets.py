@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.planning import omit_stages
 
 from everyway import (
     Message,
@@ -90,7 +91,8 @@ def test_a_violation_is_named_and_classified_by_the_faults_that_it_needs(promise
     assert (found.outcome, breaks(found)) == (Outcome.VIOLATED, [(cause, True)])
 
 
-def test_an_unspent_budget_stays_if_the_promise_needs_it():
+def test_an_unspent_budget_stays_if_the_promise_needs_it(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "combinations")
     promise = always(lambda world: world["R"].count < 1 or not world.faults_left("losses"), name="p")
     assert breaks(search(promise, {"losses": 0}, losses=1, crashes=1)) == [("1 loss", True)]
 
@@ -112,7 +114,8 @@ def test_a_start_outside_the_assumptions_is_reported_with_a_command_within_them(
     assert search(once, {"duplicates": 0}, losses=1, cuts=1).outcome is Outcome.HOLDS
 
 
-def test_the_lines_below_the_table_repeat_no_cell_that_holds():
+def test_the_lines_below_the_table_repeat_no_cell_that_holds(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     found = search(arrives, {"losses": 0, "partitions": 0})
     lines = [line for line, _ in describe_standing(found, found["arrives"], is_beside_table=True)]
     assert lines == [

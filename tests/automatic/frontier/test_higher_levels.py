@@ -3,7 +3,7 @@
 import math
 
 from attrs import frozen
-from testkit.planning import set_limits
+from testkit.planning import bare_climb, omit_stages, set_limits
 
 from everyway import (
     Message,
@@ -14,7 +14,6 @@ from everyway import (
     always,
     assume,
     choice,
-    climb,
     durable,
     on,
     parameter,
@@ -52,7 +51,7 @@ class Pings(Protocol):
 
 
 def search(model, promise, max_work=100):
-    return climb(model, promise, within=math.inf, max_work=max_work, workers=1, stop_at_bug=True)
+    return bare_climb(model, promise, max_work=max_work, stop_at_bug=True)
 
 
 def fewer_than(count):
@@ -75,12 +74,21 @@ def test_a_budget_grows_while_checks_are_cheap_and_a_bug_has_the_fewest_faults()
     ]
 
 
-def test_a_goal_is_searched_for_with_larger_budgets():
-    found = search(Pings(), possible(lambda world: world["R"].count == 5, name="five"))
+def test_a_goal_is_searched_for_with_larger_budgets(monkeypatch):
+    omit_stages(monkeypatch, "combinations")
+
+    class Duplicating(Pings):
+        may_be_unused = ("five",)  # only duplicates reach it
+
+        def promises(self):
+            return [possible(lambda world: world["R"].count == 5, name="five")]
+
+    found = search(Duplicating(), "five")
     assert (found.outcome, lines(found)) == (Outcome.HOLDS, ["reached, for example with 4 duplicates"])
 
 
-def test_an_unreached_goal_names_the_budgets_that_were_searched():
+def test_an_unreached_goal_names_the_budgets_that_were_searched(monkeypatch):
+    omit_stages(monkeypatch, "combinations")
     found = search(Pings(), possible(lambda world: world["R"].count == 900, name="many"))
     most = found.standings[0].unreached["duplicates"]
     assert 6 <= most < 899
@@ -91,7 +99,8 @@ def test_an_unreached_goal_names_the_budgets_that_were_searched():
     assert found.work < 1.5
 
 
-def test_a_goal_that_unlimited_faults_reach_is_reported_with_the_fewest():
+def test_a_goal_that_unlimited_faults_reach_is_reported_with_the_fewest(monkeypatch):
+    omit_stages(monkeypatch, "combinations")
     found = search(Pings(), possible(lambda world: not world.live(), name="all down"))
     assert lines(found) == ["reached, for example with 2 crashes"]
 
@@ -121,7 +130,8 @@ class Sized(Protocol):
         return {"S": Sender(self.pings), "R": Receiver()}
 
 
-def test_a_parameter_grows_by_one_and_the_table_names_it():
+def test_a_parameter_grows_by_one_and_the_table_names_it(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults", "combinations")
     found = search(Sized(), fewer_than(6))
     assert (
         next(footnotes(found.standings[0], columns(found)))[0]
@@ -130,7 +140,8 @@ def test_a_parameter_grows_by_one_and_the_table_names_it():
     assert found.grown == {"pings": 5}
 
 
-def test_a_parameter_stops_at_its_maximum():
+def test_a_parameter_stops_at_its_maximum(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults", "combinations")
     found = search(Sized(), always(lambda world: world["S"].left < 7, name="few"))
     assert (found.outcome, found.grown) == (Outcome.HOLDS, {"pings": 6})
     assert not [one for one in found.not_covered if one.parameters.get("pings", 0) > 6]

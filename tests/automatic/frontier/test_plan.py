@@ -6,7 +6,7 @@ import math
 import pytest
 from attrs import frozen
 from testkit.dials import Dials
-from testkit.planning import set_limits
+from testkit.planning import bare_climb, set_limits
 
 from everyway import (
     Message,
@@ -36,7 +36,7 @@ from everyway.reports.frontier_wording import describe_standing
 
 
 def search(model, *properties, max_work=5, **options):
-    return climb(model, properties or None, within=math.inf, max_work=max_work, workers=1, **options)
+    return bare_climb(model, properties or None, max_work=max_work, **options)
 
 
 @pytest.fixture
@@ -116,12 +116,12 @@ class Early(Late):
 
 
 def test_any_number_of_partitions_is_decided_on_ordered_links():
-    found = search(Early(), always(lambda world: True, name="anything"), network="fifo")
+    found = search(Early(), always(lambda world: True, name="anything"), network="fifo", quick=True)
     assert cells(found, "anything")["partitions"] == "any"
 
 
 def test_with_late_timeouts_a_delay_is_not_harmless():
-    found = search(Late(), always(lambda world: not world["R"].has_given_up, name="patient"))
+    found = search(Late(), always(lambda world: not world["R"].has_given_up, name="patient"), quick=True)
     assert cells(found, "patient")["partitions"] == cells(found, "patient")["losses"] == {"broken_by": 1}
 
 
@@ -142,7 +142,7 @@ def test_a_violation_with_early_timeouts_alone_is_not_reported():
     class Quiet(Late):
         assumes = assume(losses=0, partitions=0, premature=0, crashes=0)
 
-    found = search(Quiet(), always(lambda world: not world["R"].has_given_up, name="patient"))
+    found = search(Quiet(), always(lambda world: not world["R"].has_given_up, name="patient"), quick=True)
     assert found.outcome is Outcome.HOLDS
     assert cells(found, "patient")["duplicates"] in range(3, 100)
 
@@ -189,7 +189,7 @@ class Endless(Protocol):
 
 @pytest.mark.slow
 def test_numbers_remain_if_unlimited_faults_have_infinitely_many_states():
-    found = search(Endless(), always(lambda world: True, name="anything"), max_work=None)
+    found = search(Endless(), always(lambda world: True, name="anything"), max_work=math.inf)
     assert found.is_done
     assert cells(found, "anything")["restarts"] in range(6, 200)
 
@@ -223,11 +223,11 @@ def test_a_goal_that_no_fault_reaches_is_a_bug_once_the_faults_were_tried():
 @pytest.mark.usefixtures("without_reduced_search")
 def test_a_check_that_hits_its_limit_is_continued(monkeypatch, checked, tmp_path):
     set_limits(monkeypatch, CELL_WORK=0.05, PROBES=0, DEEP_ATTEMPTS=0)
-    stopped = search(Dials(), max_work=1, checkpoints=tmp_path)
+    stopped = climb(Dials(), max_work=1, workers=1, checkpoints=tmp_path)
     assert stopped.outcome is Outcome.UNKNOWN
     assert list(deciding_commands(stopped, ["m.py"])) == ["everyway check m.py --crashes 0 --reduce"]
     assert len(checked) >= 2
-    assert search(Dials(), checkpoints=tmp_path, resumes=True).outcome is Outcome.HOLDS
+    assert climb(Dials(), max_work=5, workers=1, checkpoints=tmp_path, resumes=True).outcome is Outcome.HOLDS
 
 
 @frozen

@@ -1,10 +1,8 @@
 """The automatic search gives safety promises to the reduced search, and the rest to the tables."""
 
-import math
-
 import pytest
 from attrs import frozen
-from testkit.planning import replace_stage, set_limits
+from testkit.planning import bare_climb, omit_stages, replace_stage, set_limits
 
 from everyway import (
     Message,
@@ -30,7 +28,7 @@ from everyway.reports.frontier_wording import survived
 
 
 def search(model, *properties, max_work=1, **options):
-    return climb(model, properties or None, within=math.inf, max_work=max_work, workers=1, **options)
+    return bare_climb(model, properties or None, max_work=max_work, **options)
 
 
 @pytest.fixture
@@ -87,8 +85,8 @@ class Flood(Protocol):
 
 @pytest.mark.slow
 def test_an_invariant_is_decided_under_all_faults_where_the_tables_decide_nothing(monkeypatch):
-    set_limits(monkeypatch, MAX_DEPTH=4, PROBES=0)
-    found = search(Flood(), max_work=4)
+    set_limits(monkeypatch, MAX_DEPTH=4, PROBES=0, MIN_SLICE_WORK=0.1)
+    found = search(Flood(), max_work=4, quick=True)
     kinds = ("losses", "duplicates", "crashes", "restarts", "partitions")
     assert [found["was sent"].most_survived(kind) for kind in kinds] == [ANY] * 5
 
@@ -128,7 +126,8 @@ class Stream(Protocol):
 
 
 @pytest.mark.slow
-def test_a_bug_that_needs_a_fault_and_a_size_beyond_the_samples_is_found():
+def test_a_bug_that_needs_a_fault_and_a_size_beyond_the_samples_is_found(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     confused = never(lambda world: world["sink"].is_confused, name="confused")
     (bug,) = search(Stream(), confused, max_work=20, stop_at_bug=True).mistakes
     assert (bug.combination.describe(), len(case_of(bug).counterexample().steps)) == (
@@ -156,15 +155,18 @@ class Waiting(Protocol):
 
 def test_a_promise_that_needs_late_timeouts_is_left_to_the_tables():
     patient = always(lambda world: not world["sink"].has_given_up, name="patient")
-    found = search(Waiting(), patient, premature="0:sender", max_work=0.6)
+    found = climb(Waiting(), patient, premature="0:sender", max_work=0.6, workers=1)
     assert found["patient"].most_survived("duplicates") > 0
     assert {str(bug.combination) for bug in found.mistakes} == {"1 loss", "1 crash", "1 partition"}
 
 
-def test_a_promise_that_reads_messages_does_not_keep_the_others_from_the_reduced_search(reduced_results):
+def test_a_promise_that_reads_messages_does_not_keep_the_others_from_the_reduced_search(
+    reduced_results, monkeypatch
+):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     few = always(lambda world: len(world.in_flight()) < 100, name="few")
     small = always(lambda world: world["sink"].last < 2, name="small")
-    search(Waiting(), few, small, max_work=0.6)
+    search(Waiting(), few, small, max_work=0.6, quick=True)
     assert (reduced_results[0].irreducible, reduced_results[0].held) == ({"few"}, {"small"})
 
 
@@ -179,5 +181,5 @@ def test_the_tables_take_over_when_the_reduced_search_gives_up(monkeypatch, redu
     class Smaller(Flood):
         items: int = parameter(11, at_least=11, no_more_than=11)
 
-    assert search(Smaller(), max_work=2).outcome is Outcome.HOLDS
+    assert search(Smaller(), max_work=2, quick=True).outcome is Outcome.HOLDS
     assert {result.is_complete for result in reduced_results} == {False}

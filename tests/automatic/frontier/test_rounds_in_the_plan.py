@@ -5,7 +5,7 @@ import math
 import pytest
 from attrs import frozen
 from testkit import figure_8, pre_vote
-from testkit.planning import keep_stages, replace_stage, set_limits
+from testkit.planning import bare_climb, keep_stages, replace_stage, set_limits
 
 from everyway import (
     Fairness,
@@ -75,9 +75,7 @@ def only_rounds(monkeypatch):
 
 
 def search(model, promises=None, **options):
-    return climb(
-        model, promises, within=math.inf, max_work=100, workers=1, quick=True, stop_at_bug=True, **options
-    )
+    return bare_climb(model, promises, max_work=100, quick=True, stop_at_bug=True, **options)
 
 
 def needed_faults(found):
@@ -106,6 +104,7 @@ def test_a_run_has_only_faults_that_the_assumptions_allow(network, limits, fault
 
 def test_a_single_fault_is_reported_although_the_rounds_have_used_several(monkeypatch):
     monkeypatch.setattr(plan, "STAGES", [plan.Stage("probes", rounds.sample_early)])
+    set_limits(monkeypatch, MIN_SLICE_WORK=0.1)
     assert needed_faults(search(Election()))[0] == {"partitions": 1}
 
 
@@ -268,7 +267,8 @@ def test_cheap_cells_do_not_wait_for_a_sampler(monkeypatch, model, sampler):
 def test_raised_limits_accuse_no_model_of_the_library(monkeypatch, model):
     keep_stages(monkeypatch, "single faults", "larger sizes")
     set_limits(monkeypatch, FULL_WORK_AFTER=0.1)
-    assert [bug for bug in search(model).mistakes if bug.combination.parameters] == []
+    found = climb(model, max_work=100, workers=1, quick=True, stop_at_bug=True)
+    assert [bug for bug in found.mistakes if bug.combination.parameters] == []
 
 
 @pytest.mark.slow
@@ -278,7 +278,7 @@ def test_raised_limits_accuse_no_model_of_the_library(monkeypatch, model):
     [(figure_8.RaftLog, "state machine safety"), (pre_vote.Wrong, "a leader can be elected")],
 )
 def test_a_quick_search_finds_the_classic_mistakes_of_raft(model, promise):
-    found = search(model())
+    found = climb(model(), max_work=100, workers=1, quick=True, stop_at_bug=True)
     assert (found.mistakes[0].verdict.property.name, found.work < 15) == (promise, True)
 
 

@@ -4,7 +4,7 @@ import math
 
 import pytest
 from attrs import evolve, frozen
-from testkit.planning import keep_stages, replace_stage, set_limits
+from testkit.planning import bare_climb, keep_stages, replace_stage, set_limits
 
 from everyway import (
     Faults,
@@ -14,7 +14,6 @@ from everyway import (
     always,
     check,
     choice,
-    climb,
     durable,
     eventually,
     recoverable,
@@ -103,7 +102,7 @@ def test_no_cell_passes_with_a_counter_that_rises_only_once(monkeypatch):
     monkeypatch.setattr(Server, "large_term", 2)
     keep_stages(monkeypatch, "single faults", "cheap cells", "smaller bounds")
     set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
-    found = climb(Terms(), LiveTerms().promises(), within=math.inf, max_work=100, workers=1)
+    found = bare_climb(Terms(), LiveTerms().promises(), max_work=100)
     cells = [cell(standing, "restarts").text for standing in found.standings]
     assert (found.bound.argument, cells) == ("server.term=2", ["?", "?"])
 
@@ -132,7 +131,7 @@ def test_the_reduced_search_tries_four_terms_under_delays_alone():
 def test_a_large_cell_gets_a_smaller_bound_and_the_others_keep_theirs(monkeypatch):
     keep_stages(monkeypatch, "single faults", "cheap cells", "smaller bounds")
     set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
-    found = climb(Terms(), within=math.inf, max_work=100, workers=1)
+    found = bare_climb(Terms(), max_work=100)
     standing = found["natural"]
     assert (found.bound.argument, cell(standing, "restarts").text) == ("server.term=2", "ok to 1")
     wider = as_json(found)["promises"][0]["wider"]
@@ -152,7 +151,7 @@ def test_a_bug_that_the_smaller_bound_hides_is_outside_every_claim(monkeypatch):
     replace_stage(monkeypatch, "single faults", lambda state: iter([state.samples([state.space.default])]))
     set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
     unrepaired = always(lambda world: sum(world["server"].repairs) < 5, name="unrepaired")
-    found = climb(Terms(), unrepaired, within=math.inf, max_work=100, workers=1)
+    found = bare_climb(Terms(), unrepaired, max_work=100)
     wider = found["unrepaired"].wider
     outcomes = [
         check(Terms(), unrepaired, crashes=1, restarts=1, bound=bound, stop_when_decided=True)
@@ -206,7 +205,7 @@ def test_safety_is_decided_before_progress_under_faults(monkeypatch):
         if preview["natural"].most_survived("crashes"):
             survived.append(preview["live"].most_survived("crashes"))
 
-    found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1, on_progress=note)
+    found = bare_climb(LiveTerms(), max_work=100, on_progress=note)
     assert (survived[0], found["live"].most_survived("crashes") > 0) == (0, True)
 
 
@@ -269,7 +268,7 @@ def test_the_level_does_not_rise_for_safety_alone(monkeypatch):
     """Progress would be undecided at that level, and its checks would take the work that finds bugs."""
     keep_stages(monkeypatch, "single faults")
     monkeypatch.setattr(History, "bound_hides_steps", lambda history: history._evidence.bounding.rises < 4)
-    found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1)
+    found = bare_climb(LiveTerms(), max_work=100)
     assert (found.bound.argument, found["live"].holds_without_faults) == ("server.term=4", True)
 
 

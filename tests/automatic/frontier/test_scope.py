@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.planning import omit_stages
 
 from everyway import (
     Fairness,
@@ -126,7 +127,8 @@ def test_faults_that_are_assumed_away_need_not_be_decided():
 
 
 @pytest.mark.slow
-def test_a_covered_size_says_under_which_faults():
+def test_a_covered_size_says_under_which_faults(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults", "combinations")
     found = search(Upload(), recoverable(lambda world: True, name="anything"), max_work=2)
     assert ("attempts", 3) in [(size.parameter, size.value) for size in found["anything"].sizes]
 

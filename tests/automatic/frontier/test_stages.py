@@ -1,10 +1,8 @@
 """The cheap checks that change the answer come first, and the plan has an end. Work is counted, so this is exact."""
 
-import math
-
 import pytest
 from attrs import frozen
-from testkit.planning import keep_stages, set_limits
+from testkit.planning import bare_climb, keep_stages, omit_stages, set_limits
 from testkit.transfer import Careful
 
 from everyway import Message, Node, Outcome, Protocol, always, climb, durable, on, timeout, volatile
@@ -15,9 +13,7 @@ from everyway.reports.frontier_wording import describe_standing, undecided_fault
 
 
 def search(model, max_work, *promises, **options):
-    return climb(
-        model, promises or None, within=math.inf, max_work=max_work, workers=1, stop_at_bug=True, **options
-    )
+    return bare_climb(model, promises or None, max_work=max_work, stop_at_bug=True, **options)
 
 
 @pytest.mark.campaign
@@ -52,7 +48,7 @@ def test_a_counterexample_is_ready_after_the_first_stage():
 def test_a_cell_is_tried_after_a_smaller_one_has_needed_a_second_try(monkeypatch):
     keep_stages(monkeypatch, "the table", "remaining cells")
     set_limits(monkeypatch, CELL_WORK=0.05, WIDE_SAMPLE_SCALE=1)
-    found = search(ThreePhaseCommit(participants=3), 100, "non-blocking")
+    found = climb(ThreePhaseCommit(participants=3), "non-blocking", max_work=100, workers=1, stop_at_bug=True)
     assert found["non-blocking"].most_survived("restarts") >= 1
 
 
@@ -134,11 +130,13 @@ def test_all_faults_are_tried_at_once_although_fewer_have_infinitely_many_states
             raise KeyboardInterrupt
 
     interrupted = "undecided: interrupted before slow choices and cut links were tried"
-    assert lines(search(Rounds(), 5, on_progress=stop)) == [*expected, interrupted]
+    found = climb(Rounds(), max_work=5, workers=1, stop_at_bug=True, on_progress=stop)
+    assert lines(found) == [*expected, interrupted]
 
 
 @pytest.mark.usefixtures("without_reduced_search")
 def test_a_link_that_keeps_growing_gets_a_bound(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     set_limits(monkeypatch, MAX_DEPTH=4)
     found = search(Rounds(), 3, quick=True)
     assert ([name for name, _ in found.bound.limits], undecided_faults(found)) == (["messages"], [])

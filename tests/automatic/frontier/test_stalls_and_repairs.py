@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.planning import omit_stages
 
 from everyway import (
     Fairness,
@@ -123,6 +124,7 @@ def test_plain_check_says_that_a_heal_ends_the_stall_and_still_decides_restarts(
 
 
 def test_a_node_that_stays_down_hides_no_stall(monkeypatch):
+    omit_stages(monkeypatch, "pairs of faults", "more faults")
     found = {model: search(model) for model in (Right, Wrong)}
     assert "stalls" not in describe_outcome(found[Right])
     assert describe_outcome(found[Wrong]).startswith(

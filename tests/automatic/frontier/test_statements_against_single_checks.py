@@ -2,6 +2,7 @@
 
 import math
 import random
+from functools import partial
 
 import pytest
 from attrs import frozen
@@ -11,6 +12,7 @@ from testkit.frontier_oracle import (
     verify,
     with_any_restarts,
 )
+from testkit.planning import bare_climb
 from testkit.random_cases import CAMPAIGN
 
 from everyway import (
@@ -123,7 +125,9 @@ SEEDS = [2, *(pytest.param(seed, marks=CAMPAIGN) for seed in (1, 3, 4, 5))]
 @pytest.mark.parametrize("kind", [Generated, Asynchronous])
 def test_single_checks_confirm_the_frontier_of_a_generated_system(seed, kind):
     model = kind(str(seed))
-    verify(model, climb(model, within=math.inf, workers=1, on_progress=stop_after(60, 30_000)))
+    # With late timeouts, ``climb`` also reports the runs with slow choices, which the oracle does not search.
+    search = partial(climb, within=math.inf, workers=1) if kind is Asynchronous else bare_climb
+    verify(model, search(model, on_progress=stop_after(60, 30_000)))
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -1,10 +1,9 @@
 """Work that the counts of states and moves do not show is either counted, or not done."""
 
-import math
-
 from attrs import frozen
+from testkit.planning import bare_climb
 
-from everyway import Node, Observer, Protocol, always, choice, climb, durable, possible, restart
+from everyway import Node, Observer, Protocol, always, choice, durable, possible, restart
 from everyway.explorer import Check, Outcome
 from everyway.explorer.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer.automatic.frontier.checks.work import Effort, WorkBudget
@@ -106,5 +105,5 @@ def test_a_goal_that_a_fault_has_reached_is_not_proved_unreachable_without_fault
         possible(lambda world: world["prober"].has_restarted, name="restarts"),
         always(lambda world: world["D0"].value < 4, name="small"),
     ]
-    found = climb(Probing(), promises, timeouts="early", within=math.inf, max_work=2, workers=1, quick=True)
+    found = bare_climb(Probing(), promises, timeouts="early", max_work=2, quick=True)
     assert (found["restarts"].outcome, confirmed) == (Outcome.HOLDS, [])

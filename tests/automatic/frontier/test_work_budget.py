@@ -80,8 +80,8 @@ def test_a_tiny_budget_still_runs_the_first_check():
 
 
 def test_a_resumed_search_has_its_whole_budget_for_new_checks(tmp_path):
-    first = search(TwoPhaseCommit(), 0.25, checkpoints=tmp_path)
-    resumed = search(TwoPhaseCommit(), 0.25, checkpoints=tmp_path, resumes=True)
+    first = search(Careful(), 0.1, checkpoints=tmp_path)
+    resumed = search(Careful(), 0.1, checkpoints=tmp_path, resumes=True)
     assert first.ended_by is Ending.MAX_WORK
     assert resumed.checks > first.checks
 

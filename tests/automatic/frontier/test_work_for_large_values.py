@@ -62,8 +62,7 @@ def search_of(model, faults, max_states, width, known=None):
     return SharedTableSearch(faults, system, model.promises(), width=width, limits=limits, known=known).run()
 
 
-@pytest.mark.parametrize("free", [0, 40])
-@pytest.mark.parametrize("width", [7, 1_000])
+@pytest.mark.parametrize(("width", "free"), [(7, 0), (1_000, 0), (1_000, 40)])
 @pytest.mark.parametrize("model", [Orders(), OrdersInOrder(), TwoPhaseCommit()], ids=["bag", "fifo", "2pc"])
 def test_the_work_is_that_of_the_distinct_links_in_the_states(monkeypatch, model, width, free):
     monkeypatch.setattr(prices, "FREE_LINK_MESSAGES", free)

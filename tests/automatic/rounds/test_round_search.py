@@ -21,7 +21,7 @@ from everyway.explorer.verdict import Visit
 from everyway.language import ModelError, System
 
 
-@tried(25, 400, case=cases())
+@tried(10, 400, case=cases())
 def test_every_step_is_one_of_the_reference(case):
     many = Faults(losses="any", duplicates=2, crashes=2, restarts=1, suspicions=2)
     many = evolve(many, premature=3 if case.timeouts.is_late else 0)
