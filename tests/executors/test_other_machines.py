@@ -3,12 +3,14 @@
 import importlib
 import json
 import pickle
+import socket
 import subprocess
 import sys
 import time
 import types
 from collections.abc import Iterator
 from concurrent.futures import Executor, Future
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -34,17 +36,18 @@ class Cluster:
     workers: list[subprocess.Popen[bytes]]
 
 
-@pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Cluster]:
+@contextmanager
+def running_cluster(folder: Path, worker_count: int) -> Iterator[Cluster]:
     pytest.importorskip("distributed")
-    dask, where = str(Path(sys.executable).with_name("dask")), tmp_path / "scheduler.json"
-    options = ["--scheduler-file", str(where), "--no-dashboard"]
+    dask, where = str(Path(sys.executable).with_name("dask")), folder / "scheduler.json"
+    options = ["--scheduler-file", str(where), "--host", "127.0.0.1", "--no-dashboard"]
+    options += ["--dashboard-address", "127.0.0.1:0"]
 
     def started(kind: str, *others: str) -> subprocess.Popen[bytes]:
-        return subprocess.Popen([dask, kind, *options, *others], cwd=tmp_path, stderr=subprocess.DEVNULL)
+        return subprocess.Popen([dask, kind, *options, *others], cwd=folder, stderr=subprocess.DEVNULL)
 
-    scheduler = started("scheduler", "--port", "0", "--host", "127.0.0.1")
-    workers = [started("worker", "--nthreads", "4", "--no-nanny") for _ in range(2)]
+    scheduler = started("scheduler", "--port", "0")
+    workers = [started("worker", "--nthreads", "4", "--no-nanny") for _ in range(worker_count)]
     try:
         while not (where.exists() and where.read_text()):
             assert scheduler.poll() is None
@@ -54,6 +57,21 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
         for process in (*workers, scheduler):
             process.kill()
             process.wait()
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """Has two workers, of which a test may kill the first."""
+    with running_cluster(tmp_path_factory.mktemp("cluster"), 2) as started:
+        yield started
+
+
+@pytest.fixture
+def idle_address() -> Iterator[str]:
+    """A local host and port at which nothing answers."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{reserved.getsockname()[1]}"
 
 
 def test_the_result_is_the_same_on_a_dask_cluster(cluster: Cluster) -> None:
@@ -85,12 +103,15 @@ def test_a_worker_that_dies_loses_nothing(cluster: Cluster) -> None:
 
 
 @pytest.mark.campaign
-def test_a_lost_scheduler_is_a_usage_error(cluster: Cluster) -> None:
+def test_a_lost_scheduler_is_a_usage_error(tmp_path: Path) -> None:
     def kill_scheduler(run: Any) -> None:
         if run.attempts:
             cluster.scheduler.kill()
 
-    with pytest.raises(UsageError, match=r"the connection to the Dask scheduler at \S+ was lost"):
+    with (
+        running_cluster(tmp_path, 2) as cluster,
+        pytest.raises(UsageError, match=r"the connection to the Dask scheduler at \S+ was lost"),
+    ):
         strength(TwoPhaseCommit(), within="300s", workers=cluster.address, on_progress=kill_scheduler)
 
 
@@ -106,11 +127,8 @@ def test_no_search_waits_for_a_result_that_was_lost_with_the_scheduler(cluster: 
         strength(TwoPhaseCommit(), within="60s", workers=cluster.address)
 
 
-def test_a_scheduler_without_workers_is_refused(cluster: Cluster) -> None:
-    for worker in cluster.workers:
-        worker.kill()
-        worker.wait()
-    with pytest.raises(UsageError, match="has no worker"):
+def test_a_scheduler_without_workers_is_refused(tmp_path: Path) -> None:
+    with running_cluster(tmp_path, 0) as cluster, pytest.raises(UsageError, match="has no worker"):
         climb(transfer.Transfer(), workers=cluster.address)
 
 
@@ -159,17 +177,17 @@ def test_a_worker_imports_a_model_again_after_it_was_edited(
     assert answers == [1, 1, 2, 1]
 
 
-def test_a_model_that_others_cannot_import_is_refused() -> None:
+def test_a_model_that_others_cannot_import_is_refused(idle_address: str) -> None:
     class Local(transfer.Transfer):
         pass
 
     with pytest.raises(UsageError, match="define it in a module of its own"):
-        climb(Local(), workers="dask://nowhere:1")
+        climb(Local(), workers=f"dask://{idle_address}")
 
 
-def test_an_invalid_cluster_address_is_a_usage_error() -> None:
+def test_an_invalid_cluster_address_is_a_usage_error(idle_address: str) -> None:
     with pytest.raises(UsageError, match="use dask://host:port or mpi"):
-        climb(TwoPhaseCommit(), workers="dusk://host")
+        climb(TwoPhaseCommit(), workers=f"dusk://{idle_address}")
     with pytest.raises(UsageError, match="was not started by MPI"):
         climb(TwoPhaseCommit(), workers="mpi")
 
