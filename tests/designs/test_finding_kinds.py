@@ -16,10 +16,9 @@ from testkit import doubtful_code as code
 from testkit import handover, hidden_runs, outage_designs
 from testkit import hidden_bugs as bugs
 from testkit import withheld_passes as withheld
-from testkit.automata import REPLY, Automata, Automaton, awaiting
+from testkit.automata import REPLY, Automata, Automaton, X, Y, Z, awaiting
 from testkit.finding_codes import EVERYWHERE, finding_codes
 from testkit.hidden_bugs import DoubleCharge, model_of
-from testkit.partial_models import turn_off_rules_for_whole_designs
 from testkit.planning import keep_stages, replace_stage, set_limits
 
 from everyway import (
@@ -39,7 +38,7 @@ from everyway import (
 from everyway.answer.answer import answer_of
 from everyway.code import postgres, sqlite
 from everyway.explorer.check import NO_FAULT_TRIED
-from everyway.explorer.conclusion import more_copies
+from everyway.explorer.conclusion import more_copies, rules, slow_choices
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.engines.tables.symmetry import symmetry
 from everyway.explorer.mistakes.purity import Purity
@@ -72,6 +71,12 @@ ENVIRONMENT = (
 )
 
 
+class Tables(Automata):
+    """Each table of transitions uses only some of the messages and handlers."""
+
+    may_be_unused = (X, Y, Z, "receive", "choose", "optional", "expire", "recover", "notice", "timeouts")
+
+
 def automatic(model, *promises, **options):
     return climb(model, promises or None, **{"within": math.inf, "max_work": 0.3, "workers": 1} | options)
 
@@ -84,8 +89,9 @@ def with_bank(bank):
     return with_shop(bugs.RetryingShop(), bank)
 
 
-def as_written(run):
-    """Return the row of a mistake without which the design is ``DoubleCharge``."""
+def as_written(shop, bank):
+    """Return the row of a mistake without which the design is ``DoubleCharge``. No related model uses its parts."""
+    run = partial(check, model_of(shop=shop, bank=bank), DoubleCharge().promises())
     return Row(run, AS_WRITTEN, partial(check, DoubleCharge()))
 
 
@@ -208,7 +214,7 @@ def check_with_sampled_symmetry(*, monkeypatch):
 def check_with_short_lookahead(*, monkeypatch):
     monkeypatch.setattr(retry_cycles, "MAX_RETRY_CYCLE_WORLDS", 1)
     retries = Automaton(((0, "timeout", 1, "C!x"), (1, "timeout", 0, "C!x")))
-    return check(Automata((retries, awaiting("A", (0, "timeout", 1)), Automaton())), never(in_phase("B", 1)))
+    return check(Tables((retries, awaiting("A", (0, "timeout", 1)), Automaton())), never(in_phase("B", 1)))
 
 
 def check_without_fork(*, monkeypatch):
@@ -243,18 +249,18 @@ HEARTBEATS = model_of(A=bugs.Beater(), monitor=bugs.Monitor())
 IS_DRAINED = always_eventually(lambda world: not world.in_flight(), name="safe")
 IS_QUIET = always(lambda world: not world.in_flight(), name="safe")
 FIRES = eventually(lambda world: world["watchdog"].has_fired, name="safe")
-THREE_TIMERS = Automata((Automaton(((0, "timeout", 1, "D!x"),)),) * 3 + (Automaton(),))
-MERE_REPLIES = Automata(
+THREE_TIMERS = Tables((Automaton(((0, "timeout", 1, "D!x"),)),) * 3 + (Automaton(),))
+MERE_REPLIES = Tables(
     (Automaton(((0, "timeout", 0, "B!x"),)), awaiting("A", (0, "x", REPLY, "A!y"), (0, "timeout", 1)))
 )
-RENEWED_LEASE = Automata(
+RENEWED_LEASE = Tables(
     (Automaton(((0, "timeout", 1, "B!x"),), ("B",)), awaiting("B", (0, "timeout", 1), (0, "x", 2)))
 )
 
 HASTY = Automaton(((0, "choice", 1), (0, "timeout", 2)))
-TWO_HASTY_NODES = Automata((HASTY, HASTY))
-X_BEFORE_Y = Automata((Automaton(((0, "choice", 1, "B!x", "B!y"),)), Automaton(((0, "x", 1), (0, "y", 2)))))
-FLICKERING = Automata((Automaton(((0, "choice", 1), (1, "choice", 0))), Automaton(((0, "choice", 1),))))
+TWO_HASTY_NODES = Tables((HASTY, HASTY))
+X_BEFORE_Y = Tables((Automaton(((0, "choice", 1, "B!x", "B!y"),)), Automaton(((0, "x", 1), (0, "y", 2)))))
+FLICKERING = Tables((Automaton(((0, "choice", 1), (1, "choice", 0))), Automaton(((0, "choice", 1),))))
 STARVING = model_of(A=bugs.Dawdler())
 IS_CHARGED = eventually(lambda world: world["bank"].taken > 0)
 
@@ -290,16 +296,16 @@ ROWS = {
         partial(check, DoubleCharge()),
     ),
     "promise-never-used": Row(check_with_unlisted_promise),
-    "message-never-sent": as_written(with_shop(bugs.ShopWithFalseGuard())),
-    "message-never-received": as_written(with_bank(bugs.DeferringBank())),
+    "message-never-sent": as_written(bugs.ShopWithFalseGuard(), bugs.Bank()),
+    "message-never-received": as_written(bugs.RetryingShop(), bugs.DeferringBank()),
     "message-without-handler": Row(with_bank(bugs.SimpleBank())),
-    "message-always-ignored": as_written(with_bank(bugs.IgnoringBank())),
-    "handler-never-ran": as_written(with_shop(bugs.ShopWithFalseGuard())),
+    "message-always-ignored": as_written(bugs.RetryingShop(), bugs.IgnoringBank()),
+    "handler-never-ran": as_written(bugs.ShopWithFalseGuard(), bugs.Bank()),
     "action-never-happened": Row(partial(check, bugs.Account()), AS_WRITTEN),
     "action-never-taken": Row(
         check_refinement_without_a_step, "a refinement need not use every action of a theory"
     ),
-    "timeouts-never-fired": as_written(with_shop(bugs.ShopWithFalseTimerGuard())),
+    "timeouts-never-fired": as_written(bugs.ShopWithFalseTimerGuard(), bugs.Bank()),
     "fault-never-spent": Row(
         partial(check, hidden_runs.EmptyLog(1), IS_QUIET, losses=1), "the model has no such fault"
     ),
@@ -402,7 +408,7 @@ ROWS = {
     "timers-start-together": Row(
         partial(
             check,
-            Automata((Automaton(((0, "timeout", 1), (1, "timeout", 0))),) * 2),
+            Tables((Automaton(((0, "timeout", 1), (1, "timeout", 0))),) * 2),
             IS_QUIET,
             timing=Timing("0s", timeouts={"A": "3s", "B": "3s"}),
         ),
@@ -514,18 +520,8 @@ UNLESS_DEAD = {
     "function-raised",
 }
 """These leave a pass standing only if another fault, parameter or model uses the part. Their rows have no such use."""
-PARTIAL = {
-    "optional-step-required",
-    "timeout-waited",
-    "timeouts-bounded",
-    "timer-order",
-    "timers-start-together",
-    "timeouts-late",
-    "other-timeouts-late",
-    "network-restricted",
-    "weak-fairness",
-}
-"""The models of these rows have dead parts, or a bug that a slow choice exposes too."""
+UNLESS_OVERTAKEN = {"optional-step-required", "timeout-waited", "timeouts-late", "other-timeouts-late"}
+"""A slow choice exposes the bugs of these rows too, as in the row "choice-overtaken"."""
 
 
 @pytest.mark.parametrize("kind", sorted(UNLESS_DEAD - {"premise-never-true"}))
@@ -547,12 +543,15 @@ def test_every_kind_has_a_row():
     "kind",
     [pytest.param(kind, marks=pytest.mark.slow if row.needs_postgres else ()) for kind, row in ROWS.items()],
 )
-def test_a_design_with_a_finding_is_green_only_within_a_stated_scope(kind, request):
+def test_a_design_with_a_finding_is_green_only_within_a_stated_scope(kind, request, monkeypatch):
     row = ROWS[kind]
     if row.needs_postgres:
         request.getfixturevalue("installed_postgres")
-    if kind in UNLESS_DEAD | PARTIAL:
-        turn_off_rules_for_whole_designs(request.getfixturevalue("monkeypatch"))
+    # In these rows another rule withholds the pass, and would hide whether the finding itself does.
+    if kind in UNLESS_DEAD:
+        monkeypatch.setattr(rules, "with_dead_parts", lambda check, promises, findings: findings)
+    if kind in UNLESS_OVERTAKEN:
+        monkeypatch.setattr(slow_choices, "required_choices", lambda _: frozenset())
     wanted = inspect.signature(row.run).parameters
     result = row.run(
         **{name: request.getfixturevalue(name) for name in ("monkeypatch", "tmp_path") if name in wanted}
