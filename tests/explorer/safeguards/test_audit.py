@@ -113,7 +113,7 @@ def test_a_missed_violation_is_replayed_and_reported(request, fault, model, opti
     assert (report.is_complete, report.stopped_by) == (False, "audit")
     is_above_floor.cache_clear()
     with pytest.raises(CounterexampleFound, match="please report it"):
-        assert_holds(model, **options)
+        assert_holds(model, max_states=1_000, **options)
 
 
 @pytest.mark.parametrize("options", [{}, {"symmetry": False}, {"search": "dfs"}])

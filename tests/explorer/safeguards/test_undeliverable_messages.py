@@ -3,6 +3,7 @@
 import pytest
 from attrs import frozen
 from testkit.automata import REPLY, Automata, Automaton, X, Y, in_phase
+from testkit.one_search import one_search
 
 from everyway import (
     Faults,
@@ -12,7 +13,6 @@ from everyway import (
     Protocol,
     System,
     always,
-    check,
     durable,
     eventually,
     every_step,
@@ -48,18 +48,18 @@ def _inspect_early(monkeypatch):
     "options", [*ENGINES, {"network": "fifo"}, {"losses": 2}, {"losses": "any"}, {"restarts": 1}], ids=str
 )
 def test_every_engine_finishes(options):
-    report = check(MODEL, SAFE, crashes=2, max_states=5_000, **options)
+    report = one_search(MODEL, SAFE, crashes=2, max_states=5_000, **options)
     assert (report.outcome, report.is_complete) == (Outcome.HOLDS, True)
 
 
 def test_a_finite_model_keeps_its_states():
     sender = Sender(tuple((phase, "timeout", phase + 1, "B!x") for phase in range(12)))
-    statistics = check(Automata((sender, Automaton())), SAFE, crashes=1).statistics
+    statistics = one_search(Automata((sender, Automaton())), SAFE, crashes=1).statistics
     assert (statistics.states, statistics.is_capped) == (25 + 13 * 14 // 2, False)
 
 
 def test_a_loop_shows_every_message():
-    report = check(MODEL, eventually(in_phase("A", 2), name="answered"), crashes=1, max_states=5_000)
+    report = one_search(MODEL, eventually(in_phase("A", 2), name="answered"), crashes=1, max_states=5_000)
     [verdict] = report.verdicts
     assert (verdict.outcome, report.is_complete) == (Outcome.VIOLATED, True)
     trace = report.trace(report.verdicts[0])
@@ -67,7 +67,7 @@ def test_a_loop_shows_every_message():
 
 
 def test_an_infinite_trap_is_confirmed():
-    report = check(MODEL, recoverable(in_phase("A", 2), name="answered"), crashes=1, max_states=5_000)
+    report = one_search(MODEL, recoverable(in_phase("A", 2), name="answered"), crashes=1, max_states=5_000)
     assert (report.outcome, report.is_complete) == (Outcome.VIOLATED, True)
     assert len(report.trace(report.verdicts[0]).steps) == 1
 
@@ -85,7 +85,7 @@ def test_an_infinite_trap_is_confirmed():
 )
 def test_a_promise_that_counts_the_messages_sees_them_all(promise, options):
     sender = Sender((*ASKS.transitions, (1, "optional", 3)))
-    report = check(
+    report = one_search(
         Automata((sender, ANSWERS)), promise, crashes=1, max_states=400, stop_when_decided=True, **options
     )
     assert (report.outcome, report.statistics.is_capped) == (Outcome.VIOLATED, False)
@@ -93,11 +93,11 @@ def test_a_promise_that_counts_the_messages_sees_them_all(promise, options):
 
 def test_a_promise_may_read_other_messages():
     promise = always(lambda world: len(world.in_flight(Y)) < 2, name="one answer")
-    assert check(MODEL, promise, crashes=1, max_states=5_000).outcome is Outcome.HOLDS
+    assert one_search(MODEL, promise, crashes=1, max_states=5_000).outcome is Outcome.HOLDS
 
 
 def test_a_bound_on_messages_sees_them_all():
-    statistics = check(MODEL, SAFE, crashes=1, bound={"messages": 30}).statistics
+    statistics = one_search(MODEL, SAFE, crashes=1, bound={"messages": 30}).statistics
     assert statistics.pruned
     assert not statistics.is_capped
 
@@ -116,7 +116,7 @@ def test_a_trap_is_confirmed_beside_a_retry_that_withholds_copies(monkeypatch):
     )
     sender = Sender((*ASKS.transitions, (1, "optional", REPLY, "B!z")))
     promise = recoverable(in_phase("A", 2), name="answered")
-    assert check(Automata((sender, ANSWERS)), promise, crashes=1, copies=1).outcome is Outcome.VIOLATED
+    assert one_search(Automata((sender, ANSWERS)), promise, crashes=1, copies=1).outcome is Outcome.VIOLATED
 
 
 class Ask(Message): ...
@@ -156,7 +156,7 @@ def test_symmetry_keeps_the_verdicts_of_a_capped_search():
         recoverable(lambda world: all(node.is_asked for node in world.nodes(Polled)), name="all asked"),
     ]
     plain, symmetric = (
-        check(Polling(), promises, crashes=1, symmetry=one, max_states=5_000) for one in (False, True)
+        one_search(Polling(), promises, crashes=1, symmetry=one, max_states=5_000) for one in (False, True)
     )
     for report in (plain, symmetric):
         assert report.statistics.is_capped

@@ -177,10 +177,11 @@ def test_a_doubling_without_a_further_round_is_repeated():
     assert waits_of(system) is Waits.GROWING
 
 
-def test_a_cycle_does_not_keep_a_strong_class_due_that_is_never_enabled_again():
+def test_a_cycle_does_not_keep_a_strong_class_due_that_is_never_enabled_again(monkeypatch):
     def steps(n, phase):
         return {"count": (n + 1, phase), "toggle": (n, phase.swapcase()), (n, phase): DONE}
 
+    monkeypatch.setattr("everyway.explorer.decide.weakening.REGION_WORK", 0.3)
     assert waits_of(Steps(steps, "strong")) is Waits.GROWING
 
 

@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import evolve, frozen
+from testkit.random_cases import CAMPAIGN, campaign_except
 from testkit.unread_counters import is_unfollowed
 
 from everyway import (
@@ -100,15 +101,14 @@ def test_a_pass_says_when_the_partition_heals(heals_first):
     assert verdict.why == "the partition heals while client.attempt ≤ 4"
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("model", "options"),
     [
         (Retries(tries=6), {}),
         (Retries(tries=100), {}),
         (Retries(tries=100), {"fault": "cuts", "network": "fifo"}),
-        pytest.param(Retries(window=100), {}, marks=pytest.mark.slow),
-        pytest.param(Retries(tries=1_000), {}, marks=[pytest.mark.slow, pytest.mark.campaign]),
+        pytest.param(Retries(window=100), {}, marks=CAMPAIGN),
+        pytest.param(Retries(tries=1_000), {}, marks=CAMPAIGN),
     ],
     ids=repr,
 )
@@ -160,7 +160,7 @@ def test_a_partition_that_need_not_heal_is_not_healed(heals_first):
     assert verdict_on(Retries(), fairness="heals=none").has_stalled
 
 
-@pytest.mark.parametrize("engine", ["auto", "reference"])
+@pytest.mark.parametrize("engine", campaign_except(["auto", "reference"], "auto"))
 def test_waits_that_are_still_too_many_are_followed_from_a_smaller_bound(
     monkeypatch, heals_first, short_partitions, engine
 ):

@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -11,7 +12,6 @@ from everyway import (
     Node,
     Outcome,
     Protocol,
-    check,
     choice,
     durable,
     eventually,
@@ -109,7 +109,7 @@ PROMISES = [
 
 
 def verdicts_on(worker):
-    return check(Probation(worker), PROMISES, bound=BOUND).verdicts
+    return one_search(Probation(worker), PROMISES, bound=BOUND).verdicts
 
 
 @pytest.mark.sampled(1)
@@ -140,7 +140,7 @@ def test_an_error_that_recurs_in_some_later_rounds_counts():
 
 def test_replays_that_reach_their_limit_confirm_nothing(monkeypatch):
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.postponement.MAX_ALTERNATIVE_STEPS", 0)
-    assert check(Probation(Worker(lambda n: n % 7 > 0)), STAYS, bound=BOUND).outcome is Outcome.UNKNOWN
+    assert one_search(Probation(Worker(lambda n: n % 7 > 0)), STAYS, bound=BOUND).outcome is Outcome.UNKNOWN
 
 
 class Refusing(Worker):
@@ -162,14 +162,14 @@ def audited_number(verdict):
 @pytest.mark.parametrize("engine", ["auto", "reference"])
 def test_a_run_that_needs_an_early_round_hides_no_longer_one(engine):
     model = Probation(Refusing(lambda n: n > 2))
-    safety, goal = check(model, PROMISES[:2], bound="worker.n=4", engine=engine).verdicts
+    safety, goal = one_search(model, PROMISES[:2], bound="worker.n=4", engine=engine).verdicts
     assert (safety.outcome, audited_number(safety), safety.is_shortest) == (Outcome.VIOLATED, 3, False)
     assert (goal.outcome, audited_number(goal)) == (Outcome.HOLDS, 3)
 
 
 def test_a_stall_that_needs_an_early_round_hides_no_later_one():
     stays = recoverable(lambda world: world["worker"].status != "evicted", name="stays")
-    report = check(Probation(Refusing(lambda n: n > 0)), stays, bound=BOUND)
+    report = one_search(Probation(Refusing(lambda n: n > 0)), stays, bound=BOUND)
     [verdict] = report.verdicts
     assert (verdict.has_stalled, audited_number(verdict.unconfirmed.verdict)) == (True, 1)
     assert report.unconfirmed_trace(verdict).stall == verdict.why
@@ -203,5 +203,5 @@ def test_a_loop_in_the_early_rounds_is_unfair_to_a_delayed_timeout():
             yield self.become(n=self.n + 1)
             yield self.become(is_idle=not self.is_idle)
 
-    [verdict] = check(Probation(Idling(lambda n: n > 0)), PROMISES[2], bound=BOUND).verdicts
+    [verdict] = one_search(Probation(Idling(lambda n: n > 0)), PROMISES[2], bound=BOUND).verdicts
     assert (verdict.outcome, verdict.waits) == (Outcome.UNKNOWN, Waits.STARVED)

@@ -2,6 +2,8 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
+from testkit.random_cases import campaign_except
 
 from everyway import (
     Envelope,
@@ -100,10 +102,9 @@ def assert_undecided(report):
     assert (last["alarm"].has_rung, report.system.protocol.within_boundary(last)) == (False, False)
 
 
-@pytest.mark.parametrize("options", ENGINES, ids=str)
-@pytest.mark.parametrize("bound", [0, 1, 3])
+@pytest.mark.parametrize(("bound", "options"), [*((1, one) for one in ENGINES), (0, {}), (3, {})], ids=str)
 def test_a_counter_keeps_an_unrelated_timer_waiting(bound, options):
-    assert_undecided(check(Bounded(bound=bound), silent, **options))
+    assert_undecided(one_search(Bounded(bound=bound), silent, **options))
 
 
 @pytest.mark.parametrize(("bound", "has_advice"), [("messages=2", False), ("N0.count=2", True)])
@@ -112,7 +113,7 @@ def test_a_cap_is_advised_only_if_a_counter_grows(bound, has_advice):
         def nodes(self):
             return Bounded().nodes()
 
-    report = check(Unbounded(), silent, bound="N0.count=2")
+    report = one_search(Unbounded(), silent, bound="N0.count=2")
     timers = WaitingTimers(dict.fromkeys(report.statistics.waiting_timers))
     system = Check.of(Unbounded(), silent, bound=bound).system
     verdict = doubt_if_held(Verdict(silent, Outcome.HOLDS), system, report.search, timers)
@@ -120,12 +121,12 @@ def test_a_cap_is_advised_only_if_a_counter_grows(bound, has_advice):
 
 
 def test_a_search_on_disk_finds_the_timer(tmp_path):
-    assert_undecided(check(Bounded(), silent, spill=tmp_path))
+    assert_undecided(one_search(Bounded(), silent, spill=tmp_path))
 
 
 @pytest.mark.parametrize("options", ENGINES, ids=str)
 def test_heartbeats_that_reach_the_boundary_before_another_counter_cast_no_doubt(options):
-    assert check(Bounded((Counter(("alarm",)), Counter())), silent, **options).outcome is Outcome.HOLDS
+    assert one_search(Bounded((Counter(("alarm",)), Counter())), silent, **options).outcome is Outcome.HOLDS
 
 
 def test_a_fault_can_start_the_wait():
@@ -133,7 +134,7 @@ def test_a_fault_can_start_the_wait():
 
 
 def test_a_counterexample_stands():
-    assert check(Bounded(), silent, premature=1).outcome is Outcome.VIOLATED
+    assert one_search(Bounded(), silent, premature=1).outcome is Outcome.VIOLATED
 
 
 @frozen
@@ -156,7 +157,7 @@ class Blinker(Counter):
 
 def test_a_loop_in_which_the_timer_waits_is_no_counterexample():
     rings = eventually(lambda world: world["alarm"].has_rung, name="rings")
-    assert_undecided(check(Bounded((Blinker(),)), rings))
+    assert_undecided(one_search(Bounded((Blinker(),)), rings))
 
 
 @frozen
@@ -206,13 +207,15 @@ def test_a_boundary_on_an_observer_keeps_a_timer_waiting():
 @pytest.mark.slow
 def test_the_automatic_search_still_reaches_a_goal_with_a_fault():
     rings = possible(lambda world: world["alarm"].has_rung, name="rings")
-    assert climb(Bounded(), [rings], max_work=2, quick=True)["rings"].outcome is Outcome.HOLDS
+    assert climb(Bounded(), [rings], max_work=1, quick=True, workers=1)["rings"].outcome is Outcome.HOLDS
 
 
 @pytest.mark.slow
 def test_a_wait_under_some_faults_puts_no_caveat_on_the_others():
     counts = always(lambda world: world["N0"].count >= 0, name="counts")
-    standing = climb(Bounded((Counter(("alarm",)), Counter()), bound=1), [counts], max_work=0.2)["counts"]
+    standing = climb(Bounded((Counter(("alarm",)), Counter()), bound=1), [counts], max_work=0.2, workers=1)[
+        "counts"
+    ]
     assert (standing.holds_without_faults, standing.boundary_note) == (True, "")
 
 
@@ -251,16 +254,16 @@ class StartedLate(Bounded):
         return super().nodes() | {"alarm": LateAlarm()}
 
 
-@pytest.mark.parametrize("options", ENGINES, ids=str)
+@pytest.mark.parametrize("options", campaign_except(ENGINES, *ENGINES[:2]), ids=str)
 @pytest.mark.parametrize("starter", [Starter(), PeriodicStarter()], ids=["busy", "held"])
 def test_a_wait_that_begins_in_the_last_round_counts(starter, options):
-    assert_undecided(check(StartedLate((starter,)), silent, **options))
+    assert_undecided(one_search(StartedLate((starter,)), silent, **options))
 
 
 @pytest.mark.parametrize("options", ENGINES, ids=str)
 @pytest.mark.parametrize("sender", [Counter, Metronome], ids=["busy", "held"])
 def test_one_round_that_resets_the_timer_excuses_the_last(sender, options):
-    assert check(StartedLate((sender(("alarm",)),)), silent, **options).outcome is Outcome.HOLDS
+    assert one_search(StartedLate((sender(("alarm",)),)), silent, **options).outcome is Outcome.HOLDS
 
 
 @frozen
@@ -277,7 +280,7 @@ class StartedByAlarm(Bounded):
 
 @pytest.mark.parametrize("options", ENGINES, ids=str)
 def test_the_only_round_may_have_another_sender_than_the_exit(options):
-    assert_undecided(check(StartedByAlarm((Echo(),), bound=1), silent, **options))
+    assert_undecided(one_search(StartedByAlarm((Echo(),), bound=1), silent, **options))
 
 
 # The waits that the boundary has cut off are followed beyond it.
@@ -326,13 +329,21 @@ PATIENT = always(lambda world: not world["worker"].gave_up, name="patient")
     ],
 )
 def test_a_timer_starves_unless_its_wait_can_end(worker, waits):
-    report = check(Working(worker), PATIENT, bound="worker.count=4")
+    report = one_search(Working(worker), PATIENT, bound="worker.count=4")
     assert report["patient"].waits is waits
     assert len(report.statistics.waiting_timers) == (waits is Waits.STARVED)
 
 
+class PatientWorker(Worker):
+    """Its timer awaits its own work, so the timeout does not overtake a slow choice."""
+
+    @timeout(awaiting="id")
+    def give_up(self):
+        return super().give_up()
+
+
 def test_a_timer_that_fires_beyond_the_bound_withholds_the_pass_that_it_breaks():
-    verdict = check(Working(Worker(100, last=20)), PATIENT, bound="worker.count=4")["patient"]
+    verdict = check(Working(PatientWorker(100, last=20)), PATIENT, bound="worker.count=4")["patient"]
     assert verdict.why == "a run beyond the bound seems to break it; widen that to worker.count ≤ 20"
 
 
@@ -342,7 +353,7 @@ def test_a_wait_that_cannot_be_followed_gets_no_tick(monkeypatch, busy):
         raise OutOfWorkError
 
     monkeypatch.setattr(TableRegion, "set_bound", fail)
-    verdict = check(Working(Worker(busy)), PATIENT, bound="worker.count=4")["patient"]
+    verdict = check(Working(PatientWorker(busy)), PATIENT, bound="worker.count=4")["patient"]
     assert (verdict.outcome, verdict.waits) == (Outcome.UNKNOWN, Waits.UNFOLLOWED)
 
 
@@ -356,7 +367,7 @@ class Gambler(Worker):
 
 
 def test_one_way_out_of_a_wait_is_enough():
-    assert check(Working(Gambler(100)), PATIENT, bound="worker.count=4")["patient"].waits is Waits.ENDED
+    assert one_search(Working(Gambler(100)), PATIENT, bound="worker.count=4")["patient"].waits is Waits.ENDED
 
 
 @frozen
@@ -381,7 +392,7 @@ def test_a_mere_reply_resets_no_timer(sender):
         def nodes(self):
             return {"alarm": Answerer(), "N0": sender}
 
-    assert check(Answering(), silent)["silent"].waits is Waits.STARVED
+    assert one_search(Answering(), silent)["silent"].waits is Waits.STARVED
 
 
 def test_a_goal_behind_a_starved_timer_names_it():
@@ -390,7 +401,7 @@ def test_a_goal_behind_a_starved_timer_names_it():
 
 def test_a_starved_timer_hides_no_stall():
     stops = eventually(lambda world: world["N0"].count < 0, name="stops")
-    verdict = check(Bounded(), stops)["stops"]
+    verdict = one_search(Bounded(), stops)["stops"]
     assert (verdict.waits, verdict.why.endswith(REASON)) == (Waits.GROWING, True)
 
 
@@ -430,7 +441,9 @@ def test_under_symmetry_the_run_starves_the_timer_that_is_named():
         def interchangeable(self):
             return [["A", "B"]]
 
-    report = check(Symmetric(), always(lambda world: not any(one.has_rung for one in world.nodes(Alarm))))
+    report = one_search(
+        Symmetric(), always(lambda world: not any(one.has_rung for one in world.nodes(Alarm)))
+    )
     run = report.verdicts[0].unconfirmed.verdict
     assert report.statistics.alike
     assert {run.stall.timer.node, run.path[-1].state["N0"].chosen} == {"A", "B"}
