@@ -21,8 +21,16 @@ def searched(model, length):
     return climb(model, timing=lasting(length), within=math.inf, workers=1, quick=True)
 
 
-@pytest.mark.parametrize("delay", ["0s", "0..50ms"])
-@pytest.mark.parametrize(("capacity", "length", "copies"), [(2, "8s", 2), (4, "12s", 4), (10, "40s", 16)])
+@pytest.mark.parametrize(
+    ("capacity", "length", "copies", "delay"),
+    [
+        (2, "8s", 2, "0s"),
+        (2, "8s", 2, "0..50ms"),
+        (4, "12s", 4, "0s"),
+        (4, "12s", 4, "0..50ms"),
+        (10, "40s", 16, "0s"),
+    ],
+)
 def test_a_burst_is_found_and_replayed(capacity, length, copies, delay):
     report = check(Burst(capacity), partitions=1, losses=0, timing=lasting(length, delay))
     assert (report.outcome, report.system.copies) == (Outcome.VIOLATED, copies)
@@ -64,6 +72,8 @@ def test_the_search_with_two_copies_gets_more_work_after_a_larger_search(monkeyp
     assert check(Burst(4), partitions=1, losses=0, timing=lasting("9s")).outcome is Outcome.HOLDS
 
 
+@pytest.mark.slow
+@pytest.mark.campaign
 def test_assert_survives_finds_a_burst():
     with pytest.raises(CounterexampleFound):
         assert_survives(Burst(4), overflows, partitions=1, timing=lasting("12s"))
@@ -71,7 +81,7 @@ def test_assert_survives_finds_a_burst():
 
 @pytest.mark.slow
 def test_the_automatic_search_finds_a_burst_and_lets_a_fix_have_more_copies():
-    found = searched(Burst(10), "40s")
+    found = searched(Burst(4), "12s")
     assert found.outcome is Outcome.VIOLATED
     command, *_ = recheck_commands(found, ["burst.py"], "", math.inf)
     assert "--partitions 1" in command

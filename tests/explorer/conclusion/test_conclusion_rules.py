@@ -18,6 +18,7 @@ from everyway import (
 from everyway.explorer import Check
 from everyway.explorer.conclusion import admission
 from everyway.explorer.conclusion.admission import admit
+from everyway.explorer.conclusion.dead_parts import DEAD_PART
 from everyway.explorer.conclusion.rules import conclude, fails_strict
 from everyway.explorer.conclusion.saw_nothing import SAW_NOTHING
 from everyway.explorer.conclusion.single_check import search_and_conclude
@@ -202,7 +203,7 @@ def test_what_happens_in_a_larger_system_that_the_solver_covers_gets_no_notice(l
 
 
 @pytest.mark.parametrize(
-    ("kind", "count", "expected"), [(always, 6, []), (never, 6, []), (always, 7, [UNMET_PREMISE])]
+    ("kind", "count", "expected"), [(always, 6, []), (never, 6, []), (always, 7, [DEAD_PART])]
 )
 def test_a_premise_gets_a_search_of_its_own(small_first_search, kind, count, expected):
     promise = kind(is_counted, when=lambda world: world["A"].count == count)

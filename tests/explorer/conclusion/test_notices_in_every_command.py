@@ -2,6 +2,7 @@
 
 import json
 import warnings
+from functools import cache
 
 import pytest
 from testkit.finding_codes import finding_codes
@@ -23,6 +24,7 @@ class Other(Message): ...
 @frozen
 class Client(Node):
     can_fail = False
+    is_eager: bool = durable(False)
     asked: bool = durable(False)
 
     @choice
@@ -34,6 +36,7 @@ class Client(Node):
 @frozen
 class Server(Node):
     can_fail = False
+    is_eager: bool = durable(False)
     heard: bool = durable(False)
 
     @on(Ask)
@@ -45,22 +48,28 @@ def safe(world):
     return world["C"].asked or not world["S"].heard
 # module
 
+@frozen
 class Pair(Protocol):
+    is_eager: bool = False
     timeouts = "early"
 
     def nodes(self):
-        return {"C": Client(), "S": Server()}
+        return {"C": Client(self.is_eager), "S": Server(self.is_eager)}
 
     def promises(self):
         return [always(safe)]
     # protocol
 """
 SHARED = """
+from attrs import frozen
 from everyway import *
 
+@frozen
 class Pair(Shared):
+    is_eager: bool = False
+
     def variables(self):
-        return {"count": 0}
+        return {"count": int(self.is_eager)}
 
     @action
     def lower(self, now):
@@ -71,20 +80,21 @@ class Pair(Shared):
         return [always(lambda now: now.count >= 0, name="safe")]
 """
 SEND_OTHER = {'.send("S", Ask())': '.send("S", Ask()).send("S", Other())'}
-NEVER_ENABLED = (
-    "\n    def undo(self):\n        if self.id == 'S':\n            return self.become(asked=False)"
-)
+IF_EAGER = "\n    def relax(self):\n        if self.is_eager:\n            return self.become(is_eager=False)"
 MISTAKES = {
     "promise-never-used": {"# module": "@always\ndef forgotten(world):\n    return not world['S'].heard"},
-    "premise-never-true": {"always(safe)": "always(safe, when=lambda world: not safe(world))"},
-    "handler-never-ran": {"# client": "@choice" + NEVER_ENABLED},
-    "timeouts-never-fired": {"# client": "@timeout" + NEVER_ENABLED},
-    "message-never-sent": {"# server": "@on(Other)\n    def note(self):\n        return self.stay()"},
+    "premise-never-true": {"always(safe)": "always(safe, when=lambda world: world['C'].is_eager)"},
+    "handler-never-ran": {"# client": "@choice" + IF_EAGER},
+    "timeouts-never-fired": {"# client": "@timeout" + IF_EAGER},
+    "message-never-sent": {
+        '.send("S", Ask())': '.send("S", Other() if self.is_eager else Ask())',
+        "# server": "@on(Other)\n    def note(self):\n        return self.stay()",
+    },
     "message-without-handler": SEND_OTHER,
     "message-always-ignored": SEND_OTHER
     | {"# server": "@on(Other)\n    def note(self):\n        return None"},
     "message-never-received": SEND_OTHER
-    | {"# server": "@on(Other)\n    def note(self):\n        return LATER"},
+    | {"# server": "@on(Other)\n    def note(self):\n        return self.stay() if self.is_eager else LATER"},
     "unread-setting": {"# server": "can_crash: bool = False"},
     "misspelt-name": {"# protocol": "def is_finall(self, world):\n        return True"},
     "ineffective-code": {"return self.become(heard": "self.heard == True\n        return self.become(heard"},
@@ -104,7 +114,7 @@ MISTAKES = {
     "action-never-happened": {MODEL: SHARED},
     "nothing-promised": {"always(safe)": ""},
 }
-"""For each code, the replacements in the model."""
+"""For each code, the replacements in the model. The unused parts are used with ``is_eager``, so they are not dead."""
 TESTED_ELSEWHERE = {
     "engine-fault": "it needs a faulty engine: safeguards/test_audit.py",
     "fault-never-spent": "it is about the options: api/test_findings.py",
@@ -126,7 +136,7 @@ TESTED_ELSEWHERE = {
     "check-failed": "only the automatic search goes on after an error",
 }
 COMMANDS = {
-    "check": "check MODEL --max-states 1000 --strict",
+    "check": "check MODEL --strict",
     "plain check": "check MODEL --on 1 --max-work 0.3 --strict",
     "simulate": "simulate MODEL --walks 20 --strict",
     "compare": "compare MODEL MODEL --on 1",
@@ -135,10 +145,12 @@ COMMANDS = {
     "timing": "timing MODEL -p safe",
 }
 ASSERTIONS = {function.__name__: function for function in (assert_holds, assert_survives, assert_proved)}
+OF_SHARED_VARIABLES = "action-never-happened"
+"""Its model refuses a fault budget."""
 SOLVERS = {"prove", "symbolic", "timing", "assert_proved"}
-QUICK_ROUTES = {"check", "plain check", "simulate", "symbolic", "assert_holds"}
+QUICK_ROUTES = {"check", "plain check", "simulate", "assert_holds"}
 REFUSED = {
-    "action-never-happened": {*SOLVERS, "assert_survives"},  # they take only protocols
+    OF_SHARED_VARIABLES: {*SOLVERS, "assert_survives"},  # they take only protocols
     "nothing-promised": {*SOLVERS, "assert_holds", "compare"},
 }
 
@@ -162,10 +174,22 @@ def write_model(folder, replacements):
     return str(folder / "pair.py")
 
 
-def run(route, path, *more):
-    return CliRunner().invoke(
-        app, [*(word.replace("MODEL", path) for word in COMMANDS[route].split()), *more]
-    )
+@pytest.fixture(scope="module")
+def model_with(tmp_path_factory):
+    """Return a function that writes the model with a mistake once, and returns its path and the text of its notice."""
+
+    @cache
+    def write(code):
+        path = write_model(tmp_path_factory.mktemp(code), MISTAKES[code])
+        return path, next(notice.text for notice in check(path).notices if notice.code == code)
+
+    return write
+
+
+def run(route, path, *more, has_faults=True):
+    words = [word.replace("MODEL", path) for word in COMMANDS[route].split()]
+    budget = ["--crashes", "0"] if route == "check" and has_faults else []
+    return CliRunner().invoke(app, [*words, *budget, *more])
 
 
 def test_every_code_of_a_notice_has_a_case():
@@ -182,10 +206,9 @@ def test_the_model_without_a_mistake_gets_no_notice(tmp_path, route):
 
 @pytest.mark.sampled(10)
 @pytest.mark.parametrize(("code", "route"), cases(COMMANDS))
-def test_a_command_prints_the_notice(tmp_path, code, route):
-    path = write_model(tmp_path, MISTAKES[code])
-    text = next(notice.text for notice in check(path).notices if notice.code == code)
-    result = run(route, path)
+def test_a_command_prints_the_notice(model_with, code, route):
+    path, text = model_with(code)
+    result = run(route, path, has_faults=code != OF_SHARED_VARIABLES)
     assert text.partition(", so ")[0] in " ".join(result.output.split()), result.output
     if "--strict" in COMMANDS[route]:
         assert result.exit_code == 1, result.output
@@ -193,16 +216,18 @@ def test_a_command_prints_the_notice(tmp_path, code, route):
 
 @pytest.mark.sampled(6)
 @pytest.mark.parametrize(("code", "route"), cases(ASSERTIONS))
-def test_an_assertion_fails_or_warns_about_the_notice(tmp_path, code, route):
-    model = load_module(write_model(tmp_path, MISTAKES[code])).Pair
+def test_an_assertion_fails_or_warns_about_the_notice(model_with, code, route):
+    path, _ = model_with(code)
+    model = load_module(path).Pair
+    budget = {} if route in SOLVERS or code == OF_SHARED_VARIABLES else {"crashes": 0}
     ignores_boundary = (code, route) == ("start-outside-boundary", "assert_proved")  # it covers all states
     if kind_of(code).withholds_pass and not ignores_boundary:
         with pytest.raises(AssertionError, match=r"[uU]ndecided|not proved"):
-            ASSERTIONS[route](model)
+            ASSERTIONS[route](model, **budget)
         return
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
-        ASSERTIONS[route](model)
+        ASSERTIONS[route](model, **budget)
     assert code in [warning.message.finding.code for warning in caught]
 
 
@@ -212,8 +237,8 @@ def test_a_proof_does_not_call_a_handler_unused_that_needs_two_faults(tmp_path):
 
     @choice
     def complain(self):
-        if self.copies == 3:
-            return self.become(copies=0)
+        if self.copies == 3 or self.is_eager:
+            return self.become(copies=0, is_eager=False)
     """
     counting = {"can_fail = False": "can_crash = False", "heard=True": "heard=True, copies=self.copies + 1"}
     path = write_model(tmp_path, counting | {"# server": handlers})

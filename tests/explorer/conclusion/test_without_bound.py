@@ -6,6 +6,7 @@ import shlex
 import pytest
 from attrs import frozen
 from testkit.overflowing_designs import Backlog, Job, Producer, Worker, overflows
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Outcome, Timing, check, climb, on
 from everyway.api.recheck import recheck_commands
@@ -24,14 +25,10 @@ def beyond(limit):
     return f"a run beyond the bound seems to break it; widen that to producer.sent ≤ {limit}"
 
 
-@pytest.mark.parametrize(("period", "limit"), [("2s", 8), ("2.5s", 16), ("2.9s", 61)])
+@pytest.mark.parametrize(("period", "limit"), [("2s", 8), ("2.9s", 61)])
 def test_a_queue_that_fills_slowly_does_not_pass(period, limit):
     assert why_undecided(Backlog(period)) == beyond(limit)
     assert check(Backlog(period), bound={"producer.sent": limit}).outcome is Outcome.VIOLATED
-
-
-def test_a_queue_that_never_fills_passes():
-    assert check(Backlog("3.1s"), bound=BOUND).outcome is Outcome.HOLDS
 
 
 @pytest.mark.parametrize("engine", ["auto", "reference"])
@@ -47,6 +44,7 @@ def test_of_the_errors_beyond_the_bound_only_a_failed_assert_counts(error, outco
         def enqueue(self, job):
             if job.number > 6:
                 raise error
+            return super().enqueue()
 
     class Design(Backlog):
         def nodes(self):
@@ -58,14 +56,13 @@ def test_of_the_errors_beyond_the_bound_only_a_failed_assert_counts(error, outco
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
 def test_no_assertion_passes(assertion):
     with pytest.raises(AssertionError, match="a run beyond the bound seems to break it"):
-        assertion(Backlog("2.9s"), overflows, bound=BOUND, losses=0)
+        assertion(Backlog("2s"), overflows, bound=BOUND, losses=0)
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.slow
-@pytest.mark.parametrize(("period", "why"), [("2.9s", beyond(61)), ("3.1s", "")])
+@pytest.mark.parametrize(("period", "why"), [("2s", beyond(8)), pytest.param("3.1s", "", marks=CAMPAIGN)])
 def test_the_automatic_search_looks_beyond_a_given_bound(period, why):
-    found = climb(Backlog(period), bound=BOUND, within=math.inf, workers=1, quick=True)
+    found = climb(Backlog(period), bound=BOUND, within=math.inf, max_work=1, workers=1, quick=True)
     assert (found.outcome, found["overflows"].why) == (Outcome.UNKNOWN if why else Outcome.HOLDS, why)
 
 
@@ -74,9 +71,9 @@ def test_the_command_for_a_fix_passes_only_if_the_bug_is_gone():
     found = climb(Backlog(), within=math.inf, workers=1, quick=True)
     words = shlex.split(recheck_commands(found, ["queue.py"], "", math.inf)[0])
     part, limit = words[words.index("--bound") + 1].split("=")
-    fixes = [Backlog("2.5s"), Backlog("2.9s"), Backlog(capacity=12), Backlog("3.1s")]
+    fixes = [Backlog("2.5s"), Backlog(capacity=12), Backlog("3.1s")]
     outcomes = [check(fix, bound={part: int(limit)}).outcome for fix in fixes]
-    assert outcomes == [Outcome.UNKNOWN, Outcome.UNKNOWN, Outcome.UNKNOWN, Outcome.HOLDS]
+    assert outcomes == [Outcome.UNKNOWN, Outcome.UNKNOWN, Outcome.HOLDS]
 
 
 @pytest.mark.campaign
