@@ -7,6 +7,7 @@ import weakref
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import Limits, Message, Node, Outcome, Protocol, always, check, choice, on, volatile
 from everyway.explorer import Check, explore
@@ -119,7 +120,9 @@ def test_a_liveness_property_that_does_not_fit_is_unknown_and_the_rest_is_decide
 
 def test_trapped_states_are_found_without_storing_the_edges(monkeypatch):
     def trapped():
-        return [set(verdict.trapped) for verdict in check(TwoPhaseCommit(), crashes=1, losses=1).verdicts]
+        return [
+            set(verdict.trapped) for verdict in one_search(TwoPhaseCommit(), crashes=1, losses=1).verdicts
+        ]
 
     expected = trapped()
     monkeypatch.setattr(deciding, "MAX_READ_BLOCK", 7)

@@ -6,6 +6,7 @@ import time
 import pytest
 from attrs import frozen
 from testkit.automata import automata
+from testkit.one_search import one_search
 
 from everyway import (
     Envelope,
@@ -41,6 +42,8 @@ class Sink(Node): ...
 
 def pair(first, second=None, messages=()):
     class Pair(Protocol):
+        may_be_unused = (Order,)
+
         def nodes(self):
             return {"A": first, "B": second or Sink()}
 
@@ -138,8 +141,8 @@ class Broker(Process):
         return self.answer(Reply(False))
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.slow
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", [1, 2])
 def test_a_counter_is_found_although_each_increase_takes_the_probe_longer(seed):
     system = Check.of(pair(Producer(), Broker()), ANYTHING, timeouts="early", bound="A.number=3").system
@@ -199,7 +202,7 @@ def test_a_tuple_is_named_if_one_step_only_changes_the_node_and_the_other_only_s
         def reply(self):
             return steps(self)
 
-    report = check(pair(Replier(), messages=[Envelope("B", "A", Order())]), ANYTHING)
+    report = one_search(pair(Replier(), messages=[Envelope("B", "A", Order())]), ANYTHING)
     assert [notice.code for notice in report.notices if notice.code == "tuple-of-steps"] == codes
 
 
@@ -211,7 +214,7 @@ def test_the_handler_with_the_comma_is_named():
                 return self.become(is_done=True), self.send("B", Order())
 
     line = Split.order.__code__.co_firstlineno
-    texts = {finding.code: finding.text for finding in check(pair(Split()), ANYTHING).notices}
+    texts = {finding.code: finding.text for finding in one_search(pair(Split()), ANYTHING).notices}
     assert texts["tuple-of-steps"].startswith(f"test_draft_hints.py:{line}: Split.order returns a tuple")
 
 

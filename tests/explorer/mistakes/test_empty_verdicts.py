@@ -68,7 +68,9 @@ def test_an_action_that_never_happens_is_a_notice(engine):
 
 def test_the_automatic_search_reports_actions_that_occur_in_none_of_its_checks():
     found = climb(Stuck(), within=60, workers=1, strict=True)
-    assert (notices(found), found.outcome) == (["action never never happened"], Outcome.VIOLATED)
+    unused = "action never never happened"
+    assert notices(found) == [unused, f"{unused}; if that is intended, add 'never' to may_be_unused"]
+    assert found.outcome is Outcome.VIOLATED
 
 
 def test_an_action_may_be_declared_unused():

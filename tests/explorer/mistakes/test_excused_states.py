@@ -89,7 +89,7 @@ def test_a_pass_up_to_a_depth_states_the_assumption():
 
 def test_each_route_states_the_assumption_once_and_raises_no_warning():
     with warnings.catch_warnings(action="error"):
-        assert excuses(assert_holds(Constrained(), strict=True)) == [TEXT]
+        assert excuses(assert_holds(Constrained(), max_states=100, strict=True)) == [TEXT]
     assert excuses(check(Constrained(), "no deadlock")) == [TEXT]
     assert excuses(climb(Constrained(), quick=True, workers=1)) == [TEXT]
 

@@ -99,7 +99,8 @@ def test_a_model_without_source_is_checked_with_an_assumption():
     exec(
         "from everyway import *\nfrom attrs import frozen\n"
         "@frozen\nclass N(Node):\n    @choice\n    def rest(self):\n        return None\n"
-        "@frozen\nclass P(Protocol):\n    'Typed in.'\n    def nodes(self):\n        return {'A': N()}\n",
+        "@frozen\nclass P(Protocol):\n    'Typed in.'\n    may_be_unused = ('rest',)\n"
+        "    def nodes(self):\n        return {'A': N()}\n",
         names,
     )
     report = check(names["P"](), always(lambda world: True, name="true"))

@@ -118,7 +118,7 @@ def test_no_message_resets_a_timer_that_awaits_its_own_node(repairer, options):
 @pytest.mark.slow
 @pytest.mark.parametrize(("promise", "expected"), [(tombstone_goes, [HINT]), (tombstone_stays, [])])
 def test_the_automatic_search_names_a_timer_only_if_a_goal_needs_a_fault(promise, expected):
-    assert hints(climb(Repair(), [promise], max_work=0.3)) == expected
+    assert hints(climb(Repair(), [promise], max_work=0.3, workers=1)) == expected
 
 
 def test_a_run_does_not_say_that_a_node_heard_nothing_from_itself():

@@ -18,7 +18,7 @@ class Idle(Raft):
 
 
 def notices(model):
-    return [notice.text for notice in check(model, "election-safety").notices]
+    return [notice.text for notice in check(model, "election-safety", copies=1).notices]
 
 
 def test_a_slip_is_reported_at_a_size_that_needs_the_code():

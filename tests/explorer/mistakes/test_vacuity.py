@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.plain_systems import Graph
 
 from everyway import (
@@ -66,8 +67,10 @@ class Pair(Protocol):
 
 
 def words(kind=Actor, properties=None, **options):
-    """Return the findings of a check, as (code, text)."""
-    return [(finding.code, finding.text) for finding in check(Pair(kind), properties, **options).findings]
+    """Return the findings of one search, as (code, text)."""
+    return [
+        (finding.code, finding.text) for finding in one_search(Pair(kind), properties, **options).findings
+    ]
 
 
 def test_there_are_no_findings_if_everything_happens():
@@ -218,7 +221,8 @@ class Infallible(Actor):
 )
 @pytest.mark.parametrize("engine", ["auto", "reference"])
 def test_a_fault_that_never_struck_cannot_occur_and_the_reason_is_given(kind, options, text, engine):
-    assert words(kind, engine=engine, **options) == [("fault-never-spent", text)]
+    report = check(Pair(kind), engine=engine, **options)
+    assert [(finding.code, finding.text) for finding in report.findings] == [("fault-never-spent", text)]
 
 
 class Impatient(Actor):
@@ -257,9 +261,9 @@ def test_what_the_protocol_expects_to_be_unused_is_a_finding_but_no_notice():
     class Declared(Pair):
         may_be_unused = (Unsent, "timeouts")
 
-    report = check(Declared(Recovering))
+    report = one_search(Declared(Recovering))
     assert report.findings != report.notices
-    assert [one.text for one in report.findings] == [one.text for one in check(Pair(Recovering)).notices]
+    assert [one.text for one in report.findings] == [one.text for one in one_search(Pair(Recovering)).notices]
     assert [one.text for one in report.notices] == ["actor: handler sleep never did anything"]
 
 
@@ -277,4 +281,6 @@ def test_a_premise_that_was_never_true_is_reported():
 
 def test_premises_of_plain_systems_are_reported_too():
     vain = always(lambda state: False, name="vain", when=lambda state: state == 9)
-    assert [finding.code for finding in check(Graph({0: [1]}), [vain]).findings] == ["premise-never-true"]
+    assert [finding.code for finding in one_search(Graph({0: [1]}), [vain]).findings] == [
+        "premise-never-true"
+    ]

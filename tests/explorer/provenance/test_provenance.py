@@ -8,11 +8,10 @@ import types
 
 import pytest
 
-from everyway import Limits, UsageError, check, climb
+from everyway import UsageError, check, climb
+from everyway.explorer import Check, explore
 from everyway.explorer.automatic.frontier.results.progress import stop_after
 from everyway.explorer.provenance.fingerprint import Constants, Fingerprints
-
-pytestmark = pytest.mark.usefixtures("without_growth_hint")
 
 MODEL = """
 import functools, importlib, json, os, types
@@ -142,8 +141,8 @@ def project(tmp_path, monkeypatch):
 
 
 def search(model, folder, **options):
-    report = check(model, limits=Limits(max_states=7), checkpoints=folder, **options)
-    assert report.statistics.checkpoint_error == ""
+    explored = explore(Check.of(model, max_states=7), checkpoints=folder, **options)
+    assert explored.statistics.checkpoint_error == ""
 
 
 def climb_up(model, folder, workers=1, **options):
@@ -186,11 +185,12 @@ def test_a_project_can_be_moved_and_its_files_still_count(project, tmp_path, run
             run(made.model(), tmp_path / folder, resumes=True)
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 def test_a_model_that_is_edited_while_it_is_checked_is_refused(project, tmp_path):
     made = project({"handler": "(HERE / 'counting_model.py').open('a').write('#') "})
-    search(made.model(), tmp_path / "kept")
+    check(made.model(), max_states=7, checkpoints=tmp_path / "kept")
     with pytest.raises(UsageError, match=r"the model has changed .*counting_model\.py"):
-        search(made.model(), tmp_path / "kept", resumes=True)
+        check(made.model(), max_states=7, checkpoints=tmp_path / "kept", resumes=True)
 
 
 def test_changed_handler_results_are_noticed_whatever_their_cause(project, tmp_path):

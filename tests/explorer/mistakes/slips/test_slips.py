@@ -4,10 +4,12 @@ import json
 from collections import Counter
 from enum import Enum, IntEnum, StrEnum
 from functools import cache
+from inspect import unwrap
 from typing import Any
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from typer.testing import CliRunner
 
 import everyway as ew
@@ -233,10 +235,27 @@ def removes_the_flags(world):
     return not flags
 
 
-def slips_of(model, condition, kind=ew.always):
-    """Return the notices about a condition, in a promise that holds whatever the condition returns."""
-    promise = kind(lambda *states: (condition(*states), True)[1], name="safe")
-    return [one.text for one in ew.check(model, promise).notices if one.code == "slip-in-promise"]
+def promise_with(condition):
+    """Return a promise that holds whatever the condition returns. It is named after the condition's line."""
+    code = unwrap(condition).__code__
+    kind = ew.always if code.co_argcount == 1 else ew.every_step
+    return kind(lambda *states: (condition(*states), True)[1], name=f"at {code.co_firstlineno}")
+
+
+def slips_by_condition(model, conditions):
+    """Return the notices about each of some conditions."""
+    promises = {condition: promise_with(condition) for condition in conditions}
+    notices = [
+        one for one in one_search(model, [*promises.values()]).notices if one.code == "slip-in-promise"
+    ]
+    return {
+        condition: [one.text for one in notices if one.promises is None or promise.name in one.promises]
+        for condition, promise in promises.items()
+    }
+
+
+def slips_of(model, condition):
+    return slips_by_condition(model, [condition])[condition]
 
 
 OF_NODES = [
@@ -404,15 +423,24 @@ OF_STEPS = [
 ]
 
 
+SLIPS = [*((Lock, *one) for one in OF_NODES), *((Flags, *one) for one in OF_VARIABLES), *OF_STEPS]
+
+
+@cache
+def slips_in_table(model):
+    return slips_by_condition(model(), [condition for own, condition, _ in SLIPS if own is model])
+
+
 @pytest.mark.parametrize(
     ("model", "condition", "words"),
-    [*((Lock, *one) for one in OF_NODES), *((Flags, *one) for one in OF_VARIABLES), *OF_STEPS],
+    SLIPS,
     ids=lambda one: f"line {one.__code__.co_firstlineno}" if hasattr(one, "__code__") else "",
 )
 def test_a_slip_gets_one_notice_with_its_line(model, condition, words):
-    code = condition.__code__
-    (notice,) = slips_of(model(), condition, ew.always if code.co_argcount == 1 else ew.every_step)
-    assert notice.startswith(f"test_slips.py, line {code.co_firstlineno}, in the promise 'safe': `")
+    line = condition.__code__.co_firstlineno
+    # A constant in another promise of the shared search may count as a stored value, and so withhold the notice.
+    (notice,) = slips_in_table(model)[condition] or slips_of(model(), condition)
+    assert notice.startswith(f"test_slips.py, line {line}, in the promise 'at {line}': `")
     assert words in notice
 
 
@@ -602,7 +630,7 @@ def is_inside(world):
 )
 @pytest.mark.parametrize("engine", ["auto", "reference"])
 def test_every_kind_of_promise_is_examined(promise, engine):
-    (notice,) = [one for one in ew.check(Lock(), promise, engine=engine).notices if "Phase" in one.text]
+    (notice,) = [one for one in one_search(Lock(), promise, engine=engine).notices if "Phase" in one.text]
     assert f"in the promise '{claim_of(promise)}'" in notice.text
 
 
@@ -626,7 +654,7 @@ def test_the_functions_get_their_own_code_back():
 
 def test_an_assertion_fails_with_the_correction():
     with pytest.raises(CounterexampleFound, match=r"Write Phase.INSIDE"):
-        assert_holds(SlippedLock())
+        assert_holds(SlippedLock(), crashes=0)
 
 
 @pytest.mark.slow
@@ -714,7 +742,7 @@ def test_a_promise_that_compares_nodes_by_identity_is_a_model_error(search):
 
 
 def misspellings_in(model):
-    report = ew.check(model, ew.always(lambda state: True, name="safe"))
+    report = one_search(model, ew.always(lambda state: True, name="safe"))
     return [one.text for one in report.notices if one.code == "misspelt-name"]
 
 

@@ -4,8 +4,10 @@ import sys
 from textwrap import indent
 
 import pytest
+from testkit.one_search import one_search
 
 from everyway import Outcome, check, climb
+from everyway.inspection.module_versions import noticing_settings
 from everyway.testing import CounterexampleFound, assert_holds, load_module
 
 COMMIT = '''\
@@ -156,14 +158,15 @@ def load(tmp_path):
             [line] = [line for line in source.splitlines() if line.endswith(f"# {name}")]
             source = source.replace(line, indent(code, line[: -len(line.lstrip())]))
         (tmp_path / "draft.py").write_text(source, encoding="utf-8")
-        return load_module(tmp_path / "draft.py")
+        with noticing_settings(enabled=False):  # it is loaded only once
+            return load_module(tmp_path / "draft.py")
 
     yield load
     sys.modules.pop("endings", None)
 
 
 def slips_in(model, *promises):
-    report = check(model, *promises, max_states=200)
+    report = one_search(model, *promises, max_states=200)
     return [notice.text for notice in report.notices if notice.code == "slip-in-promise"]
 
 
