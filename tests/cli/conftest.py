@@ -12,6 +12,9 @@ import pytest
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
+from everyway.inspection import monitoring
+from everyway.inspection.module_versions import noticing_settings
+from everyway.inspection.ownership import loaded_modules, unload_module
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
@@ -63,7 +66,8 @@ class Program:
         self._environment = environment
 
     def __call__(self, *words: object, typed: str = "") -> Any:
-        return CliRunner().invoke(app, [str(word) for word in words], env=self._environment, input=typed)
+        with monitoring.kept_on(), noticing_settings(enabled=False):  # as in everyway.cli.main
+            return CliRunner().invoke(app, [str(word) for word in words], env=self._environment, input=typed)
 
     def complaint(self, *words: object) -> str:
         """Assert a usage error (exit code 2, nothing on stdout, no traceback), and return its message."""
@@ -81,8 +85,13 @@ def environment() -> dict[str, str]:
 
 
 @pytest.fixture
-def everyway(environment: dict[str, str]) -> Program:
-    return Program(environment)
+def everyway(environment: dict[str, str], tmp_path: Path) -> Iterator[Program]:
+    """Yield the program, and then unload the test's files. Loading a model rereads all files that are still loaded."""
+    before = set(loaded_modules())
+    yield Program(environment)
+    for name, module in loaded_modules().items():
+        if name not in before and str(getattr(module, "__file__", "")).startswith(str(tmp_path)):
+            unload_module(module)
 
 
 @pytest.fixture

@@ -38,7 +38,7 @@ def test_a_bug_has_the_explanation_and_the_run_page_of_a_single_check(everyway, 
         return output[output.index("last written by") :].partition("\n\n")[0]
 
     page = tmp_path / "run.html"
-    automatic = explanation("--within", "100s", "--report", page)
+    automatic = explanation("--within", "100s", "--on", 1, "--report", page)
     assert automatic == explanation("--duplicates", 1)
     assert "avoidable" in automatic
     assert '<nav id="promises"' in page.read_text(encoding="utf-8")
@@ -46,7 +46,7 @@ def test_a_bug_has_the_explanation_and_the_run_page_of_a_single_check(everyway, 
 
 @pytest.mark.slow
 def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
-    result = everyway("check", transfer, "--variant", "careful", "--within", "100s", "--ascii", "-v")
+    result = everyway("check", transfer, "--variant", "careful", "--max-work", 1, "--on", 1, "--ascii", "-v")
     assert result.exit_code == 0
     assert "! no money from nowhere: violated by 1 duplicate in 4 steps" in result.stdout
     assert "known limit: broken by 1 duplicate, 4 steps:" in result.stdout

@@ -48,7 +48,7 @@ def test_a_misspelt_inner_field_is_refused(everyway, search):
 
 @pytest.mark.parametrize("name", ["store.row.epoch", "store.row[1]", "store.row.version.major"])
 def test_an_inner_part_that_may_appear_later_gets_a_warning(caplog, name):
-    check(Versions(), bound={name: 2}, max_states=5)
+    check(Versions(), bound={name: 2}, max_depth=3)
     assert f"no part '{name}', so this limit may bound nothing" in caplog.messages[0]
 
 
@@ -78,7 +78,7 @@ def test_the_advice_on_a_wrong_bound_can_be_followed(bound, message):
 
 @pytest.mark.parametrize("name", ["store.is_open", "len(store.capacity)"])
 def test_a_limit_on_what_has_no_size_gets_a_warning(caplog, name):
-    check(Versions(), bound={name: 2}, max_states=5)
+    check(Versions(), bound={name: 2}, max_depth=3)
     assert caplog.messages == [
         f"bound: '{name}' is a Boolean or the length of a number, so this limit bounds nothing."
     ]

@@ -15,9 +15,9 @@ from everyway import Fairness
         "2pc --crashes 1",
         "2pc --crashes 0",
         pytest.param("duel", marks=pytest.mark.slow),
-        "3pc --timeouts early -p agreement",
+        "3pc --timeouts early -p agreement --on 1",
         "job-table --variant read-then-write",
-        "abd --max-states 50",
+        "abd --max-depth 3",
     ],
 )
 def test_one_violation_takes_less_than_two_kilobytes(everyway, words):

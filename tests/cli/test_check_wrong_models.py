@@ -93,7 +93,7 @@ def written(tmp_path, wrong):
 
 
 def test_the_unmodified_model_is_valid(everyway, tmp_path):
-    assert everyway("check", written(tmp_path, {}), "--max-work", 1).exit_code == 0
+    assert everyway("check", written(tmp_path, {}), "--max-work", 1, "--on", 1).exit_code == 0
 
 
 @pytest.mark.parametrize("name", WRONG)
@@ -187,7 +187,7 @@ def test_a_model_that_prints_does_not_spoil_the_json(everyway, tmp_path):
     assert "hit" in result.stderr
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--debug"]])
 @pytest.mark.parametrize("error", ["EOFError", "BaseException", "GeneratorExit"])

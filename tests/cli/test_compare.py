@@ -18,7 +18,7 @@ def test_a_third_phase_helps_against_crashes(everyway):
 
 @pytest.mark.slow
 def test_a_variant_can_be_named_without_its_model(everyway):
-    result = everyway("compare", "alternating-bit", "no-bit", "--max-work", 0.5, "--json")
+    result = everyway("compare", "alternating-bit", "no-bit", "--max-work", 0.15, "--on", 1, "--json")
     told = json.loads(result.stdout)
     assert told["schema"] == "everyway-comparison/1"
     assert told["models"] == ["alternating-bit", "alternating-bit (no-bit)"]

@@ -84,7 +84,7 @@ def test_a_fault_that_is_assumed_away_is_a_known_limit():
     class OnGoodDisks(TwoPhaseCommit):
         assumes = (assume(wipes=0),)
 
-    standing = climb(OnGoodDisks(1), "agreement", workers=1, max_work=3)["agreement"]
+    standing = climb(OnGoodDisks(1), "agreement", workers=1, max_work=3, quick=True)["agreement"]
     assert standing.outcome is Outcome.HOLDS
     assert [one.combination.describe() for one in standing.known_limits] == ["1 wipe"]
 
@@ -98,7 +98,7 @@ def test_assert_survives_tries_them(kind, count):
 
 def test_a_parameter_called_cuts_is_not_the_fault(everyway):
     report = json.loads(
-        everyway("check", "split-brain", "--param", "cuts=0", "--max-states", 9, "--json").stdout
+        everyway("check", "split-brain", "--param", "cuts=0", "--crashes", 0, "--json").stdout
     )
     assert (report["model"]["parameters"]["cuts"], report["bounds"]["faults"]["cuts"]["count"]) == (0, 0)
     with pytest.raises(UsageError, match="has a parameter 'cuts'"):

@@ -9,7 +9,10 @@ from xml.etree import ElementTree
 
 import pytest
 from testkit import timed_designs
+from testkit.random_cases import CAMPAIGN, campaign_except
 
+from everyway import climb
+from everyway.reports.frontier_json import as_json
 from everyway.testing import CounterexampleFound
 
 TICKS, BEATS, RENEWAL, PAYMENT = (f"designs.py:{name}" for name in ("Ticks", "Beats", "Renewal", "Payment"))
@@ -79,7 +82,7 @@ TABLE = ["check", PAYMENT, "-p", "in-time", "--quick"]
 @pytest.mark.slow
 def test_a_row_of_the_table_has_the_worst_case_of_the_faults_that_it_survives(everyway):
     row = "✗ in time any fails at 1 fails at 1 any takes at most 165 s under the faults that it survives"
-    assert row in text(everyway(*TABLE, "--on", 1))
+    assert row in text(everyway(*TABLE, "--on", 1, "--quiet"))
 
 
 @pytest.mark.campaign
@@ -208,11 +211,14 @@ def test_conformance_tests_have_no_step_for_a_deadline(everyway):
 
 @pytest.mark.parametrize(("limit", "exit_code"), [("9s", 1), ("9001ms", 0)])
 def test_reductions_keep_the_border_of_a_deadline(everyway, limit, exit_code):
-    assert everyway("check", TICKS, "--limit", limit, "--reduce", "--delay", "any").exit_code == exit_code
+    result = everyway(
+        "check", TICKS, "--limit", limit, "--crashes", 0, "--reduce", "--delay", "any", "--quiet"
+    )
+    assert result.exit_code == exit_code
 
 
 def test_a_parameter_does_not_turn_off_the_fault_that_misses_a_deadline(everyway):
-    result = everyway("check", BEATS, "--limit", "3s")
+    result = everyway("check", BEATS, "--limit", "3s", "--on", 1, "--quiet")
     assert result.exit_code == 1
     assert "Bug found" in text(result)
 
@@ -287,7 +293,7 @@ def test_timing_solves_for_a_length_and_beside_a_deadline_or_a_backoff(everyway,
 )
 @pytest.mark.filterwarnings("ignore::everyway.testing.AssumptionWarning")
 def test_a_written_test_fails_until_the_model_is_fixed(everyway, command, promise, old, fixed):
-    assert everyway("check", *command.split(), "--as-test", "test_written.py").exit_code == 1
+    assert everyway("check", *command.split(), "--quiet", "--as-test", "test_written.py").exit_code == 1
     with pytest.raises(CounterexampleFound, match=promise):
         runpy.run_path("test_written.py")[f"test_{promise}"]()
     # A module is loaded once for each path, so the fixed model needs another folder.
@@ -313,8 +319,10 @@ def test_the_option_replaces_one_declared_length(everyway, length, exit_code):
 @pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("model", "fewest"), [("Renewal", 1), ("RenewalWithShortOutages", 2)])
-def test_the_table_uses_declared_lengths_and_has_no_default(everyway, model, fewest):
-    [promise] = values(everyway("check", f"designs.py:{model}", "--quick", "--on", 1, "--json"))["promises"]
+def test_the_table_uses_declared_lengths_and_has_no_default(model, fewest):
+    [promise] = as_json(climb(f"designs.py:{model}", quick=True, stop_at_bug=True, max_work=10, workers=1))[
+        "promises"
+    ]
     broken_by = {kind: cell["broken_by"] for kind, cell in promise["by_fault"].items()}
     assert broken_by == {"losses": 5, "crashes": fewest, "restarts": fewest, "partitions": fewest}
 
@@ -353,7 +361,6 @@ def test_an_invalid_deadline_names_its_promise(everyway):
 # The clocks of faults and deadlines are not timers of a node. In `Beats`, the only timer is the `beat` of A.
 
 INTERNAL_NAME = re.compile(r"(?i)stopwatch|is_on_time|is on time|<[a-z ]+>|\b_\w|\bNone\b|Timer\(|Rule\(")
-FAULTS_WITH_A_LENGTH = pytest.mark.parametrize("kind", ["crashes", "partitions", "cuts"])
 
 
 def missed_deadline(kind):
@@ -368,13 +375,19 @@ def assert_only_beat_is_a_timer(report):
     assert INTERNAL_NAME.findall(report) == []
 
 
-@pytest.mark.sampled(1)
-@FAULTS_WITH_A_LENGTH
-@pytest.mark.parametrize("options", [[], ["-v"]], ids=["plain", "verbose"])
-def test_the_text_shows_no_other_clock_as_a_timeout_or_by_an_internal_name(everyway, kind, options):
-    result = everyway(*missed_deadline(kind), *options)
+@pytest.mark.parametrize("kind", campaign_except(["crashes", "partitions", "cuts"], "crashes"))
+@pytest.mark.parametrize("options", campaign_except(["", "-v"], "-v"), ids=["plain", "verbose"])
+def test_the_text_and_the_diagram_show_no_other_clock_as_a_timeout_or_by_an_internal_name(
+    everyway, kind, options
+):
+    result = everyway(*missed_deadline(kind), *options.split(), "--diagram", "run.svg")
     assert result.exit_code == 1
     assert_only_beat_is_a_timer(text(result))
+    picture = ElementTree.parse("run.svg").getroot()
+    texts = [
+        "".join(one.itertext()) for one in picture.iter() if one.tag.endswith(("}text", "}title", "}desc"))
+    ]
+    assert_only_beat_is_a_timer(" ".join(" ".join(texts).split()))
 
 
 @pytest.mark.campaign
@@ -384,20 +397,13 @@ def test_a_verbose_report_does_not_call_a_deadline_an_observer(everyway):
     assert (result.exit_code, re.findall(r".*observer.*", result.stdout)) == (1, [])
 
 
-@pytest.mark.sampled(1)
-@FAULTS_WITH_A_LENGTH
-def test_a_diagram_shows_no_other_clock_as_a_timeout_or_by_an_internal_name(everyway, kind):
-    assert everyway(*missed_deadline(kind), "--diagram", "run.svg").exit_code == 1
-    picture = ElementTree.parse("run.svg").getroot()
-    texts = [
-        "".join(one.itertext()) for one in picture.iter() if one.tag.endswith(("}text", "}title", "}desc"))
-    ]
-    assert_only_beat_is_a_timer(" ".join(" ".join(texts).split()))
-
-
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
-    ("kind", "repair"), [("crashes", "restart"), ("partitions", "heal"), ("cuts", "heal")]
+    ("kind", "repair"),
+    [
+        ("crashes", "restart"),
+        pytest.param("partitions", "heal", marks=CAMPAIGN),
+        pytest.param("cuts", "heal", marks=CAMPAIGN),
+    ],
 )
 def test_the_json_shows_no_other_clock_as_a_timeout(everyway, kind, repair):
     report = values(everyway(*missed_deadline(kind), "--json"))

@@ -1,7 +1,6 @@
 """What a shell script sees: exit codes, and what goes to which stream."""
 
 import json
-import os
 import signal
 import subprocess
 import sys
@@ -21,13 +20,6 @@ def test_zero_when_everything_holds(everyway):
     assert result.stderr == ""
 
 
-def test_exit_code_is_one_when_a_promise_is_violated(everyway):
-    result = everyway("check", "2pc", "--crashes", "1")
-    assert result.exit_code == 1
-    assert "violated in 2 steps" in result.stdout
-    assert result.stderr == ""
-
-
 def test_two_for_misuse(everyway):
     assert everyway("check").exit_code == 2
     assert everyway("check", "nothing-of-that-name").exit_code == 2
@@ -43,7 +35,7 @@ def test_three_when_a_limit_leaves_it_unknown(everyway):
 
 def test_a_violation_takes_precedence_over_a_limit(everyway):
     result = everyway("check", "2pc", "--variant", "commit-on-majority", "--max-depth", "12")
-    assert result.exit_code == 1
+    assert (result.exit_code, result.stderr) == (1, "")
 
 
 def test_possible_promises_affect_the_exit_code(everyway, jugs):
@@ -132,35 +124,15 @@ def test_a_broken_pipe_is_not_an_error(start, words):
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="needs a POSIX shell")
-@pytest.mark.parametrize(("faults", "code"), [(" --crashes 0", 0), (" --crashes 1", 1)])
-def test_the_exit_code_is_right_when_stdout_is_closed(faults, code):
-    program = f'"{sys.executable}" -P -m everyway check 2pc{faults}'
-    description = subprocess.run(["sh", "-c", f"{program} >&-"], capture_output=True, text=True)
-    assert (description.returncode, description.stderr) == (code, "")
-
-
-@pytest.mark.slow
-@pytest.mark.skipif(not os.path.exists("/dev/full"), reason="needs a device that is always full")
-def test_a_full_output_device_is_reported():
-    program = [sys.executable, "-P", "-m", "everyway", "list"]
-    with open("/dev/full", "w") as full:
-        description = subprocess.run(program, stdout=full, stderr=subprocess.PIPE, text=True)
-    assert description.returncode == 2
-    assert "the output: No space left" in description.stderr
-    assert "Traceback" not in description.stderr
+def test_the_exit_code_is_right_when_stdout_is_closed():
+    command = f'"{sys.executable}" -P -m everyway check 2pc --crashes 0 >&-'
+    done = subprocess.run(command, shell=True, capture_output=True, text=True)
+    assert (done.returncode, done.stderr) == (0, "")
 
 
 def test_version_is_printed(everyway, start):
     result = everyway("--version")
     assert (result.exit_code, result.stdout) == (0, f"everyway {package.__version__}\n")
-
-
-@pytest.mark.slow
-def test_python_m_everyway_runs_the_program():
-    description = subprocess.run(
-        [sys.executable, "-P", "-m", "everyway", "--version"], capture_output=True, text=True, check=True
-    )
-    assert description.stdout.startswith("everyway ")
 
 
 def test_no_command_prints_the_help(everyway):

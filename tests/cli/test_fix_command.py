@@ -2,6 +2,7 @@
 
 import math
 
+import pytest
 from attrs import evolve, frozen
 
 from everyway import (
@@ -97,8 +98,12 @@ BY_PARTITION = "everyway check pay.py --partitions 1 -p charged-once"
 BY_RESTART = "everyway check pay.py --crashes 1 --restarts 1 -p charged-once"
 
 
-def test_whichever_bug_was_drawn_leads_the_report():
-    found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+@pytest.fixture(scope="module")
+def found():
+    return climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+
+
+def test_whichever_bug_was_drawn_leads_the_report(found):
     endings = [
         (
             recheck_commands(found, ["pay.py"], "", math.inf, drawn),
@@ -118,8 +123,7 @@ def test_whichever_bug_was_drawn_leads_the_report():
     ]
 
 
-def test_the_same_search_stands_for_the_bugs_that_get_no_single_check(monkeypatch):
-    found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+def test_the_same_search_stands_for_the_bugs_that_get_no_single_check(found, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(recheck, "MAX_RECHECKS", 1)
         assert recheck_commands(found, ["pay.py"], "again", math.inf) == (BY_PARTITION, "again")
@@ -136,15 +140,13 @@ def test_promises_that_break_under_the_same_faults_share_a_command():
     assert commands == (f"{BY_PARTITION} -p not-twice", f"{BY_RESTART} -p not-twice")
 
 
-def test_a_drawn_bug_leads_the_report_even_if_fewer_of_its_faults_suffice():
-    found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+def test_a_drawn_bug_leads_the_report_even_if_fewer_of_its_faults_suffice(found):
     smallest = found.mistakes[0]
     drawn = evolve(smallest, combination=Combination({"partitions": 1, "losses": 1}))
     assert break_to_show(found, drawn) is drawn
 
 
-def test_verbose_draws_the_run_of_each_bug():
-    found = climb(Payment(), within=math.inf, max_work=2, workers=1, quick=True)
+def test_verbose_draws_the_run_of_each_bug(found):
     drawn = [bug.combination.describe() for bug in breaks_to_draw(found, is_verbose=True)]
     assert drawn == ["1 partition", "1 crash with restart"]
     assert breaks_to_draw(found, is_verbose=False) == [found.mistakes[0]]

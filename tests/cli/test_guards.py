@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 
 from everyway import ModelError, probability
 from everyway.cli.program import COMMANDS, app
-from everyway.testing import NoticeWarning, assert_proved
+from everyway.testing import CounterexampleFound, NoticeWarning, assert_proved
 
 GUARDED = [
     "check MODEL --crashes 0",
@@ -131,10 +131,18 @@ def test_a_notice_fails_a_strict_proof(tmp_path, mistake, code):
     assert CliRunner().invoke(app, ["prove", write_model(tmp_path, mistake), "--strict"]).exit_code == code
 
 
-def test_an_asserted_proof_warns_about_a_notice(tmp_path):
+def test_an_asserted_proof_fails_if_its_premise_is_dead(tmp_path):
     model = runpy.run_path(write_model(tmp_path, "premise"))
-    with pytest.warns(NoticeWarning, match=MISTAKES["premise"][1]):
+    with pytest.raises(CounterexampleFound, match=MISTAKES["premise"][1]):
         assert_proved(model["Pair"])
+
+
+def test_an_asserted_proof_warns_about_a_premise_that_needs_another_parameter(tmp_path):
+    changes = {"premise": "lambda world: self.is_strict", "method": "is_strict: bool = parameter(False)"}
+    path = tmp_path / "pair.py"
+    path.write_text(MODEL.format(**CORRECT | changes).replace("class Pair", "@frozen\nclass Pair"))
+    with pytest.warns(NoticeWarning, match=MISTAKES["premise"][1]):
+        assert_proved(runpy.run_path(str(path))["Pair"])
 
 
 def test_a_probability_names_a_slip_in_its_goal(tmp_path):

@@ -9,7 +9,7 @@ from everyway.models.cap_register import AnswerAnyway, linearizable
 
 ORDER = """
 from attrs import frozen
-from everyway import Fairness, Message, Node, Protocol, always, choice, durable, on, timeout
+from everyway import Fairness, Message, Node, Protocol, choice, durable, eventually, on
 
 class Money(Message): ...
 
@@ -25,20 +25,14 @@ class Customer(Node):
 @frozen
 class Shop(Node):
     has_money: bool = durable(False)
-    cancelled: bool = durable(False)
 
     @on(Money)
     def book(self):
         return self.become(has_money=True)
 
-    @timeout
-    def cancel(self):
-        if not self.has_money and not self.cancelled:
-            return self.become(cancelled=True)
-
-@always
-def no_money_for_nothing(world):
-    return not (world["shop"].has_money and world["shop"].cancelled)
+@eventually
+def paid(world):
+    return world["shop"].has_money
 
 @frozen
 class Order(Protocol):
@@ -48,7 +42,7 @@ class Order(Protocol):
         return {"customer": Customer(), "shop": Shop()}
 
     def promises(self):
-        return [no_money_for_nothing]
+        return [paid]
 """
 
 

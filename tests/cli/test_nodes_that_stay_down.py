@@ -1,9 +1,11 @@
 """The automatic search and a single check report on ``may_stay_down``."""
 
-import json
 from pathlib import Path
 
 import pytest
+
+from everyway import climb
+from everyway.reports.frontier_json import as_json
 
 PAIR = Path(__file__).parent.parent / "designs" / "pairs" / "dead_primary.py"
 MODELS = """
@@ -38,14 +40,14 @@ def test_the_column_crash_has_the_run_in_which_the_node_stays_down(everyway, mod
     assert result.exit_code == 1
     assert "crash A may stay down; every other node is assumed to restart" in lines
     assert lines[-1].startswith('Bug found: 1 crash breaks "a server serves"')
-    cells = by_fault(everyway, f"{model}:Waits")
+    cells = by_fault(f"{model}:Waits")
     assert (cells["crashes"], cells["restarts"]) == ({"broken_by": 1}, {"survives": 0})
 
 
 @pytest.mark.campaign
 @pytest.mark.slow
-def test_the_column_crash_is_decided_instead_of_excluded(everyway, model):
-    cells = by_fault(everyway, f"{model}:Checked")
+def test_the_column_crash_is_decided_instead_of_excluded(model):
+    cells = by_fault(f"{model}:Checked")
     assert cells["crashes"] == cells["restarts"]
     assert cells["crashes"]["survives"]
 
@@ -55,6 +57,6 @@ def test_no_restart_is_advised_for_a_node_that_may_stay_down(everyway, model):
     assert "--restarts 2" in everyway("check", f"{model}:Checked", "--crashes", "2:A,B").stdout
 
 
-def by_fault(everyway, design):
-    [standing] = json.loads(everyway("check", design, *QUICK, "--json").stdout)["promises"]
+def by_fault(design):
+    [standing] = as_json(climb(design, quick=True, stop_at_bug=True, max_work=1, workers=1))["promises"]
     return standing["by_fault"]

@@ -16,23 +16,20 @@ def words(result):
     return " ".join(result.output.split())
 
 
-def test_timing_does_not_take_the_end_of_the_boundary_for_a_border(everyway):
+def test_timing_reports_its_progress_and_takes_the_end_of_the_boundary_for_no_border(everyway, monkeypatch):
+    monkeypatch.setattr(timing, "FIRST_NOTE_SECONDS", 0)
+    monkeypatch.setattr("everyway.explorer.control.time_limit.TICK_SECONDS", 0.001)
     result = everyway(*LEASE)
     assert result.exit_code == 3
+    assert "so far holds with" in words(result)
     assert "timeout expire of lock cannot expire before runs leave within_boundary" in words(result)
     assert "if and only if" not in words(result)
 
 
-def test_timing_says_what_it_has_so_far(everyway, monkeypatch):
-    monkeypatch.setattr(timing, "FIRST_NOTE_SECONDS", 0)
-    monkeypatch.setattr("everyway.explorer.control.time_limit.TICK_SECONDS", 0.001)
-    assert "so far holds with" in words(everyway(*LEASE))
-
-
 def test_the_automatic_search_widens_the_bound_until_the_lease_expires(everyway):
-    result = everyway("check", f"{DESIGNS}:Job", "--quick", "--on", 1)
+    result = everyway("check", f"{DESIGNS}:Job", "--quick", "--on", 1, "--quiet")
     assert result.exit_code == 1
-    assert "✗ never two at work: violated" in result.stdout
+    assert "✗ never two at work: broken without faults" in result.stdout
 
 
 @pytest.mark.campaign
@@ -56,7 +53,7 @@ def test_timing_finds_at_once_that_no_length_of_a_fault_matters(everyway):
 
 
 def test_a_length_without_its_fault_gets_a_warning(everyway):
-    options = ("--crashes", 1, "--lasting", "crashes=1s,partitions=5s", "--bound", "beater.number=9")
+    options = ("--crashes", 1, "--lasting", "crashes=1s,partitions=5s", "--max-depth", 1)
     output = words(everyway("check", f"{DESIGNS}:Watched", *options))
     assert "--lasting partitions has no effect without such a fault; add --partitions 1" in output
     assert "--lasting crashes has no effect" not in output

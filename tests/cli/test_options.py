@@ -184,7 +184,9 @@ def test_switches_need_no_value(everyway, switches, words, is_fast):
 def test_a_choice_is_given_by_name(everyway, switches):
     assert (
         "good enough"
-        in checked(everyway, switches, "--mood", "good-enough")["model"]["parameters"]["mood"]
+        in checked(everyway, switches, "--crashes", "0", "--mood", "good-enough")["model"]["parameters"][
+            "mood"
+        ]
         .replace("-", " ")
         .replace("_", " ")
         .lower()
@@ -198,11 +200,11 @@ def test_a_choice_is_given_by_name(everyway, switches):
 
 
 def test_a_file_with_one_class_needs_no_name(everyway, counting):
-    assert checked(everyway, counting, "--max-states", "9")["model"]["title"] == "counting"
+    assert checked(everyway, counting, "--max-depth", "8")["model"]["title"] == "counting"
 
 
 def test_a_class_in_a_file_is_found(everyway, counting):
-    assert checked(everyway, f"{counting}:Counting", "--max-states", "9")["model"]["title"] == "counting"
+    assert checked(everyway, f"{counting}:Counting", "--max-depth", "8")["model"]["title"] == "counting"
 
 
 def test_a_class_in_a_module_is_found(everyway):
@@ -217,12 +219,12 @@ def test_a_module_with_one_model_needs_no_class_name(everyway):
 def test_a_file_imports_its_neighbours(everyway, counting):
     user = counting.with_name("uses_neighbour.py")
     user.write_text("from counting import Counting\n\nclass Later(Counting):\n    '''Also.'''\n")
-    assert checked(everyway, user, "--max-states", "9")["statistics"]["states"] == 9
+    assert checked(everyway, user, "--max-depth", "8")["statistics"]["states"] == 9
 
 
 def test_a_file_may_have_the_name_of_a_standard_module(everyway, counting):
     taken = counting.rename(counting.with_name("json.py"))
-    assert checked(everyway, taken, "--max-states", "9")["statistics"]["states"] == 9
+    assert checked(everyway, taken, "--max-depth", "8")["statistics"]["states"] == 9
 
 
 def test_a_missing_class_is_a_usage_error(everyway, counting):
@@ -246,7 +248,7 @@ def with_variants(counting, *names):
 @pytest.mark.parametrize("selection", [[], ["--variant", "hasty"]])
 @pytest.mark.parametrize("suffix", ["", ":Hasty"])
 def test_the_only_variant_in_a_file_is_checked(everyway, counting, suffix, selection):
-    report = checked(everyway, f"{with_variants(counting, 'hasty')}{suffix}", *selection, "--max-states", "9")
+    report = checked(everyway, f"{with_variants(counting, 'hasty')}{suffix}", *selection, "--max-depth", "8")
     assert report["model"]["title"] == "counting (hasty)"
 
 
@@ -262,7 +264,7 @@ def test_several_variants_in_a_file_need_a_name(everyway, counting):
     path = with_variants(counting, "hasty", "slow")
     assert "several classes that can be checked: Hasty, Slow" in everyway.complaint("check", path)
     assert (
-        checked(everyway, path, "--variant", "slow", "--max-states", "9")["model"]["title"]
+        checked(everyway, path, "--variant", "slow", "--max-depth", "8")["model"]["title"]
         == "counting (slow)"
     )
 

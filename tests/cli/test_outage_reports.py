@@ -74,7 +74,17 @@ def test_timing_doubts_the_long_values_of_a_timer_although_short_ones_pass_in_fu
 
 def test_a_written_test_keeps_an_exact_length(everyway, tmp_path):
     written = tmp_path / "test_outage.py"
-    everyway("check", HEARTBEATS, "--partitions", 1, "--lasting", "partitions=5..5s", "--as-test", written)
+    everyway(
+        "check",
+        HEARTBEATS,
+        "--partitions",
+        1,
+        "--lasting",
+        "partitions=5..5s",
+        "--quiet",
+        "--as-test",
+        written,
+    )
     assert 'lasting={"partitions": "5..5s"}' in written.read_text()
 
 

@@ -80,8 +80,20 @@ def test_a_written_test_loads_the_file(everyway, monkeypatch):
         runpy.run_path("test_found.py")["test_nobody_aborts"]()
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 def test_resume_runs_the_file_only_if_it_is_named(everyway, monkeypatch):
-    words = "check", "2pc", "--max-states", 10, "-p", "rules.py:has-nodes", "--checkpoint", "far/kept"
+    words = (
+        "check",
+        "2pc",
+        "--crashes",
+        0,
+        "--max-states",
+        10,
+        "-p",
+        "rules.py:has-nodes",
+        "--checkpoint",
+        "far/kept",
+    )
     assert "everyway resume far/kept -p rules.py" in everyway(*words).output
     monkeypatch.chdir("far")
     assert "rules.py, which is code that would be run" in " ".join(
@@ -91,9 +103,19 @@ def test_resume_runs_the_file_only_if_it_is_named(everyway, monkeypatch):
     assert everyway("resume", "kept", "-p", "../rules.py", "--max-states", 100).exit_code == 0
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 def test_resume_trusts_a_shipped_module(everyway):
     everyway(
-        "check", "2pc", "--max-states", 10, "-p", "everyway.invariants.atomic_commit", "--checkpoint", "kept"
+        "check",
+        "2pc",
+        "--crashes",
+        0,
+        "--max-states",
+        10,
+        "-p",
+        "everyway.invariants.atomic_commit",
+        "--checkpoint",
+        "kept",
     )
     assert everyway("resume", "kept", "--max-states", 100).exit_code == 0
 

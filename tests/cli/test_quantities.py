@@ -10,7 +10,7 @@ from everyway.cli.program import COMMANDS, app
 
 def test_limits_are_parsed(everyway):
     words = ("--max-states", "1M", "--max-depth", "1,000", "--max-seconds", "1h", "--memory", "1T")
-    report = json.loads(everyway("check", "gray-lamport", *words, "--json").stdout)
+    report = json.loads(everyway("check", "gray-lamport", "--crashes", 0, *words, "--json").stdout)
     assert report["limits"] == {
         "max_depth": 1000,
         "max_states": 1_000_000,
@@ -52,7 +52,7 @@ def test_names_of_models_and_variants_ignore_case(everyway):
 
 def test_the_ending_of_a_model_file_ignores_case(everyway, counting):
     file = counting.rename(counting.with_name("Shouting.PY"))
-    assert everyway("check", file, "--max-states", 5).exit_code == 3
+    assert everyway("check", file, "--max-depth", 1).exit_code == 3
 
 
 def test_choices_ignore_case(everyway):
@@ -67,7 +67,7 @@ def test_choices_ignore_case(everyway):
 
 def test_the_name_of_a_class_ignores_case_unless_it_is_ambiguous(everyway, counting):
     counting.write_text(f"{counting.read_text()}\ncounting = Counting()\n")
-    assert everyway("check", f"{counting}:counting", "--max-states", 5).exit_code == 3
+    assert everyway("check", f"{counting}:counting", "--max-depth", 1).exit_code == 3
     counting.write_text(f"{counting.read_text()}\nclass COUNTING(Counting): pass\n")
-    assert everyway("check", f"{counting}:COUNTING", "--max-states", 5).exit_code == 3
+    assert everyway("check", f"{counting}:COUNTING", "--max-depth", 1).exit_code == 3
     assert "has no class 'CountinG'" in everyway.complaint("check", f"{counting}:CountinG")

@@ -20,17 +20,14 @@ class Club(Protocol):
         return [always(lambda world: len(world.up) < 4, name="small")]
 
 
-def test_it_leaves_out_larger_sizes_also_when_resumed(everyway, tmp_path):
+def test_it_is_offered_for_larger_sizes_and_leaves_them_out_also_when_resumed(everyway, tmp_path):
     model = f"{__file__}:Club"
-    assert everyway("check", model, "--on", 1).exit_code == 1
+    whole = everyway("check", model, "--on", 1)
+    assert whole.exit_code == 1
+    assert "Now looking for" in whole.output
+    assert "--quick skips" in whole.output
     assert everyway("check", model, "--on", 1, "--quick", "--checkpoint", tmp_path).exit_code == 0
     assert everyway("resume", tmp_path, model).exit_code == 0
-
-
-def test_it_is_offered_when_the_search_goes_on_after_the_table(everyway):
-    output = everyway("check", f"{__file__}:Club", "--on", 1).output
-    assert "Now looking for" in output
-    assert "--quick skips" in output
 
 
 def test_it_is_refused_beside_an_option_of_a_single_check(everyway):

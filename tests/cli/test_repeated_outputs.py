@@ -49,6 +49,7 @@ def test_every_file_is_saved(everyway, tmp_path, words, option, files):
     assert done.output.count("saved ") == 2
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 def test_a_resumed_check_saves_the_files_that_are_named_again(everyway, tmp_path):
     everyway("check", "2pc", "--crashes", 1, "--max-states", 2, "--checkpoint", "kept", "--diagram", "a.gv")
     everyway("resume", "kept", "--max-states", 999, "--diagram", "a.svg", "--diagram", "b.mmd")

@@ -26,7 +26,7 @@ def mine(counting, monkeypatch) -> Path:
 
 
 @pytest.fixture
-def kept(everyway, mine, monkeypatch) -> Path:
+def kept(everyway, mine, monkeypatch, without_growth_hint) -> Path:
     """Return a checkpoint of that model, outside the directory in which the check started."""
     folder = mine.parent / "far" / "kept"
     assert everyway("check", "counting.py", STATES, 50, "--checkpoint", folder).exit_code == 3
@@ -40,8 +40,10 @@ def states(result) -> int:
     return json.loads(result.stdout)["statistics"]["states"]
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 @pytest.mark.parametrize(
-    ("asked", "count"), [(("gray-lamport", "--managers", 4), 166), (("job-table", "--jobs", 4), 128)]
+    ("asked", "count"),
+    [(("gray-lamport", "--crashes", 0, "--managers", 4), 166), (("job-table", "--jobs", 4), 128)],
 )
 def test_a_library_model_needs_no_confirmation(everyway, tmp_path, asked, count):
     folder = tmp_path / "kept"
@@ -51,6 +53,7 @@ def test_a_library_model_needs_no_confirmation(everyway, tmp_path, asked, count)
     assert (done.exit_code, states(done), done.stderr) == (0, count, "")
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 def test_the_hint_names_a_model_that_is_not_of_the_library(everyway, tmp_path):
     model, folder = tmp_path / "own_commit.py", tmp_path / "kept"
     model.write_text(
@@ -76,12 +79,15 @@ def test_the_error_for_a_folder_in_use_has_a_resume_command_that_works(everyway,
     assert everyway(*command[1:]).exit_code == first.exit_code != 2
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 def test_a_stopped_search_prints_the_resume_command(everyway, tmp_path):
     folder = tmp_path / "kept here"
-    stopped = everyway("check", "gray-lamport", STATES, 20, "--checkpoint", folder)
+    stopped = everyway("check", "gray-lamport", "--crashes", 0, STATES, 20, "--checkpoint", folder)
     assert f"to go on, add a greater --max-states to:\neveryway resume '{folder}'\n" in stopped.stdout
     assert "to go on" not in everyway("resume", folder, STATES, 1000).stdout
-    shallow = everyway("check", "gray-lamport", "--max-depth", 2, "--checkpoint", tmp_path / "shallow")
+    shallow = everyway(
+        "check", "gray-lamport", "--crashes", 0, "--max-depth", 2, "--checkpoint", tmp_path / "shallow"
+    )
     assert "to go on" not in shallow.stdout  # the depth remains
 
 
@@ -116,6 +122,7 @@ def test_stored_arguments_cannot_run_a_file(everyway, mine, kept, words):
     assert not Path(mine.parent, "it ran").exists()
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 @pytest.mark.slow
 def test_pictures_are_saved_only_if_they_are_asked_for_again(everyway, tmp_path):
     picture, other, folder = tmp_path / "figure.svg", tmp_path / "other.svg", tmp_path / "kept"
@@ -128,6 +135,7 @@ def test_pictures_are_saved_only_if_they_are_asked_for_again(everyway, tmp_path)
     assert other.exists()
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 @pytest.mark.parametrize(("option", "name"), [("--report", "run.html"), ("--as-test", "test_it.py")])
 def test_no_file_is_written_that_only_the_folder_names(everyway, tmp_path, option, name):
     file, folder = tmp_path / name, tmp_path / "kept"
@@ -137,9 +145,12 @@ def test_no_file_is_written_that_only_the_folder_names(everyway, tmp_path, optio
     assert not file.exists()
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 def test_a_search_resumed_with_spill_stays_on_disk(everyway, tmp_path):
     folder, disk = tmp_path / "kept", tmp_path / "states"
-    everyway("check", "gray-lamport", "--managers", 4, STATES, 50, "--json", "--checkpoint", folder)
+    everyway(
+        "check", "gray-lamport", "--crashes", 0, "--managers", 4, STATES, 50, "--json", "--checkpoint", folder
+    )
     assert states(everyway("resume", folder, STATES, 100, "--spill", disk)) == 100
     assert states(everyway("resume", folder, STATES, 1000)) == 166
     disk.rmdir()
@@ -156,13 +167,16 @@ def test_an_automatic_search_resumes_as_one(everyway, tmp_path):
     assert f"{STATES} is for a single check" in everyway.complaint("resume", folder, STATES, 5)
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 @pytest.mark.slow
 def test_max_work_applies_only_to_an_automatic_search(everyway, tmp_path):
     single, automatic = tmp_path / "single", tmp_path / "automatic"
-    everyway("check", "gray-lamport", STATES, 20, "--checkpoint", single)
+    everyway("check", "gray-lamport", "--crashes", 0, STATES, 20, "--checkpoint", single)
     assert "--max-work is for automatic searches" in everyway.complaint("resume", single, "--max-work", 1)
-    first = everyway("check", "2pc", "--max-work", 0.01, "--on", 1, "--json", "--checkpoint", automatic)
-    resumed = everyway("resume", automatic, "--max-work", 0.3)
+    first = everyway(
+        "check", "2pc", "-p", "agreement", "--max-work", 0.01, "--on", 1, "--json", "--checkpoint", automatic
+    )
+    resumed = everyway("resume", automatic, "--max-work", 0.1)
     before, after = (json.loads(one.stdout)["states"] for one in (first, resumed))
     assert before < after
 
@@ -197,16 +211,13 @@ main()
 
 
 @pytest.mark.slow
-def test_a_killed_search_can_be_resumed(tmp_path):
+def test_a_killed_search_can_be_resumed(everyway, tmp_path):
     words = ("check", "2pc", "--participants", 3, "--crashes", 1, "--json")
     assert (
         run(tmp_path, "-c", KILLED_AFTER_FOUR, *words, "--checkpoint", "kept").returncode == -signal.SIGKILL
     )
-    resumed, whole = (
-        run(tmp_path, "-m", "everyway", "resume", "kept"),
-        run(tmp_path, "-m", "everyway", *words),
-    )
-    assert (resumed.returncode, whole.returncode) == (1, 1)
+    resumed, whole = everyway("resume", tmp_path / "kept"), everyway(*words)
+    assert (resumed.exit_code, whole.exit_code) == (1, 1)
     reports = [json.loads(done.stdout) for done in (resumed, whole)]
     for report in reports:
         for name in ("seconds", "memory", "peak_memory"):
@@ -214,8 +225,10 @@ def test_a_killed_search_can_be_resumed(tmp_path):
     assert reports[0] == reports[1]
 
 
+@pytest.mark.usefixtures("without_growth_hint")
 @pytest.mark.slow
-def test_a_module_that_the_model_imports_counts_as_its_source(counting):
+def test_a_module_that_the_model_imports_counts_as_its_source(everyway, counting, monkeypatch):
+    monkeypatch.chdir(counting.parent)
     package = counting.parent / "small"
     package.mkdir()
     (package / "__init__.py").write_text("")
@@ -227,12 +240,11 @@ def test_a_module_that_the_model_imports_counts_as_its_source(counting):
     assert stopped.returncode == 3, stopped.stderr
     # Python reuses the bytecode of a file that has kept its size and the second of its last change.
     (package / "sizes.py").write_text("WIDTH = 20\n")
-    refused = run(package.parent, "-m", "everyway", "resume", "kept", counting)
-    assert refused.returncode == 2
-    assert "the model has changed since" in refused.stderr
-    assert "(small/sizes.py)" in refused.stderr
+    refused = everyway.complaint("resume", "kept", counting)
+    assert "the model has changed since" in refused
+    assert "(small/sizes.py)" in refused
     (package / "sizes.py").write_text("WIDTH = 1\n")
-    assert run(package.parent, "-m", "everyway", "resume", "kept", counting, STATES, 60).returncode == 3
+    assert everyway("resume", "kept", counting, STATES, 60).exit_code == 3
 
 
 SLOW_TO_SAVE = """

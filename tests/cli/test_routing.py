@@ -80,17 +80,15 @@ def test_a_named_fault_selects_one_check(everyway, options, code):
     assert route_and_exit_code(everyway, PAYMENT, options) == (SINGLE, code)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "options", ["--max-depth 20", "--search dfs", "--max-states 100", "--engine reference"]
 )
-def test_a_search_option_selects_a_check_that_begins_without_faults(everyway, options):
+def test_a_search_option_selects_a_check_without_faults_before_the_automatic_search(everyway, options):
     result = everyway("check", PAYMENT, *options.split())
-    text = " ".join(result.stdout.split())
-    assert result.exit_code == 0
-    assert (
-        "The promise holds without faults" in text
-    )  # designs/test_hidden_runs.py has the faults that follow
-    assert "violated" not in text
+    assert result.exit_code == 1
+    assert "no bug without faults (2 states); the automatic search follows" in " ".join(result.stderr.split())
+    assert result.stdout.endswith('Bug found: 1 duplicate breaks "once".\n')
 
 
 def test_a_search_option_is_refused_beside_an_option_of_the_automatic_search(everyway):
@@ -105,7 +103,7 @@ def test_a_search_option_is_refused_beside_an_option_of_the_automatic_search(eve
         ("--most 2", 1),
         ("--most 2 --quiet", 1),
         ("--duplicates 1", 1),
-        ("--max-depth 20", 0),
+        ("--max-depth 0", 3),
         ("--crashes 0", 0),
     ],
 )

@@ -129,10 +129,10 @@ def test_a_known_limit_and_an_excluded_cell_are_explained(everyway):
     assert (section(text, "~ means"), section(text, "more")) == (None, None)
 
 
-def test_a_quick_pass_says_what_it_skipped(everyway):
-    ending = report(everyway, "Lossy", "-p", "was-sent").splitlines()[-1]
-    assert re.fullmatch(r"No bug found\. --quick skipped (most )?mixed faults\.", ending)
-    assert "--quick skipped" not in report(everyway, "Silent")
+def test_a_quick_pass_says_what_it_skipped_and_has_no_legend(everyway):
+    text = report(everyway, "Lossy", "-p", "was-sent")
+    assert re.fullmatch(r"No bug found\. --quick skipped (most )?mixed faults\.", text.splitlines()[-1])
+    assert [section(text, label) for label in ("! means", "~ means", "excluded")] == [None] * 3
 
 
 @pytest.mark.parametrize(("options", "is_named"), [([], False), (["-v"], True)])
@@ -156,15 +156,11 @@ def test_an_assumption_can_be_stated_without_its_advice():
     ]
 
 
-def test_a_table_without_such_marks_has_no_legend(everyway):
-    text = report(everyway, "Lossy", "-p", "was-sent")
-    assert [section(text, label) for label in ("! means", "~ means", "excluded")] == [None] * 3
-
-
 def test_a_report_that_claims_nothing_lists_no_assumptions_and_repeats_no_name(everyway):
     assert section(report(everyway, "Silent", "-v"), "assumes").startswith("timeouts fire only when")
     text = report(everyway, "Silent")
     assert section(text, "assumes") is None
+    assert "--quick skipped" not in text
     assert "✗ is reset: broken without faults, 1 step: it never becomes true" in " ".join(text.split())
 
 
@@ -248,9 +244,16 @@ def rests(world):
     return world["server"].is_idle or not world.is_up("server")
 
 
-def test_a_long_table_quotes_a_promise_only_if_verbose(monkeypatch):
-    found = climb(Lossy(), rests, quick=True, max_work=1, workers=1)
+@pytest.fixture(scope="module")
+def found():
+    promises = [
+        always(lambda world: True, name=f"{word} promise with a very, very long name")
+        for word in ("a", "one")
+    ]
+    return climb(Lossy(), [*promises, arrives, rests], quick=True, max_work=1, workers=1)
 
+
+def test_a_long_table_quotes_a_promise_only_if_verbose(found, monkeypatch):
     def has_quote(**options):
         lines = frontier_grid.table_lines(found, found.standings, "", Console(width=80), **options)
         return "    the promise: The server rests, unless it is down." in map(str, lines)
@@ -260,13 +263,7 @@ def test_a_long_table_quotes_a_promise_only_if_verbose(monkeypatch):
     assert (has_quote(), has_quote(is_verbose=True)) == (False, True)
 
 
-def test_a_long_name_gets_a_line_of_its_own():
-    promises = [
-        always(lambda world: True, name=f"{word} promise with a very, very long name")
-        for word in ("a", "one")
-    ]
-    found = climb(Lossy(), [*promises, arrives], quick=True, max_work=1, workers=1)
-
+def test_a_long_name_gets_a_line_of_its_own(found):
     def table(width):
         lines = frontier_grid.table_lines(found, found.standings, "", Console(width=width))
         return [" ".join(str(line).split()) for line in lines]

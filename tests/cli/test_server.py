@@ -90,6 +90,7 @@ def test_a_port_in_use_is_a_usage_error(served):
         create_server(walker, port)
 
 
+@pytest.mark.campaign
 @pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", [ThreePhaseCommit()], ids=["3pc"])

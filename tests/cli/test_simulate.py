@@ -60,8 +60,9 @@ def test_the_same_seed_gives_the_same_report(everyway):
             report["statistics"].pop(name, None)
         return report
 
-    assert text("--seed", "5") == text("--seed", "5", "--engine", "reference")
-    assert text("--seed", "5") != text("--seed", "6")
+    first = text("--seed", "5")
+    assert first == text("--seed", "5", "--engine", "reference")
+    assert first != text("--seed", "6")
 
 
 @pytest.mark.slow

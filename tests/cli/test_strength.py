@@ -8,7 +8,7 @@ from testkit import transfer
 
 @pytest.mark.slow
 def test_undetected_mutants_are_listed_with_their_runs(everyway):
-    result = everyway("strength", transfer.__file__, "--variant", "careful", "--within", "300s")
+    result = everyway("strength", transfer.__file__, "--variant", "careful", "--within", "300s", "--on", 1)
     assert result.exit_code == 0
     assert "its promises detect 3 of 9 injected bugs" in result.stdout
     assert "Account.transfer takes 'self.euros > 0' for true" in result.stdout

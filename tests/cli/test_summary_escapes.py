@@ -120,7 +120,7 @@ def test_control_characters_are_escaped_in_the_terminal(everyway, hostile, words
 def test_pictures_can_be_opened(everyway, hostile, tmp_path):
     for pictures in (("run.svg", "states.svg"), ("run.gv", "states.gv"), ("run.png",)):
         options = zip(("--diagram", "--graph"), (tmp_path / name for name in pictures), strict=False)
-        result = everyway("check", hostile, *(word for option in options for word in option))
+        result = everyway("check", hostile, "--crashes", 0, *(word for option in options for word in option))
         assert (result.exit_code, result.stderr) == (1, "")
     for name in ("run.svg", "states.svg", "run.gv", "states.gv"):
         text = (tmp_path / name).read_text(encoding="utf-8")

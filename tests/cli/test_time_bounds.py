@@ -122,6 +122,12 @@ def test_a_region_is_reported_with_both_sides_of_its_border(everyway) -> None:
     assert "violated delay 1..2 ms, participant 5 ms, coordinator any time" in text
     assert "holds delay 1..2 ms, participant 6 ms, coordinator any time" in text
     assert "the answer is exact for all timings" in text
+
+
+@pytest.mark.campaign
+@pytest.mark.slow
+def test_a_region_of_two_timeouts_has_confirmed_borders(everyway) -> None:
+    words = ("timing", "3pc", "--variant", "as-noted", "--property", "agreement")
     report = json.loads(everyway(*words, "--delay", "1..10ms", "--json").stdout)
     assert report["is_complete"]
     assert report["violated"] == [

@@ -11,7 +11,7 @@ from everyway.testing import CounterexampleFound
 def test_a_test_in_another_folder_loads_the_model_by_its_path(everyway, counting, monkeypatch):
     counting.write_text(counting.read_text().replace("@always", '@always(name="at most n²")'), "utf-8")
     test, path = counting.parent / "tests" / "test_found.py", list(sys.path)
-    options = ["--start=-1", "-p", "at most n²", "--as-test", test]
+    options = ["--start=-1", "--crashes=0", "-p", "at most n²", "--as-test", test]
     assert everyway("check", counting, *options).exit_code == 1
     monkeypatch.setattr(sys, "path", path)
     monkeypatch.delitem(sys.modules, "counting", raising=False)
@@ -28,7 +28,7 @@ def test_tests_beside_models_of_the_same_name_each_get_their_own(everyway, count
             "check",
             folder / counting.name,
             "--start=-1",
-            "--max-states=5",
+            "--max-depth=1",
             "--as-test",
             folder / "test_found.py",
         )

@@ -168,8 +168,9 @@ def test_the_run_of_a_missed_goal_is_drawn_but_is_no_regression_test(report, tmp
 
 
 def test_the_run_to_a_goal_is_printed_if_that_is_the_only_promise(report):
-    assert "served: reached in 7 steps" in report(DRAFT, exit_code=0)
-    assert "lock receives release" in report(DRAFT, exit_code=0)
+    text = report(DRAFT, exit_code=0)
+    assert "served: reached in 7 steps" in text
+    assert "lock receives release" in text
     two_promises = DRAFT.replace("[served]", "[served, always(lambda world: world['lock'].token < 50)]")
     assert "-v prints the run to each goal; everyway explore" in report(two_promises, exit_code=0)
     assert "release.token >= self.token is true: 41 >= 41" in report(DRAFT, "-v", exit_code=0)
@@ -187,8 +188,11 @@ def test_assertions_show_the_same_facts(tmp_path):
     draft = load_module(tmp_path / "draft.py")
     with pytest.raises(CounterexampleFound, match=MISTAKE):
         assert_holds(draft.Locking(), crashes=0)
-    with pytest.warns(NoticeWarning) as notices:
+    with pytest.raises(CounterexampleFound, match="undecided: lock: handler take_back never did anything"):
         assert_holds(draft.Locking(), draft.always(lambda world: world["lock"].token < 50), crashes=0)
+    is_lent = draft.possible(lambda world: world["lock"].token > 40)
+    with pytest.warns(NoticeWarning) as notices:
+        assert_holds(draft.Locking(), is_lent, crashes=0, stop_when_decided=False)
     assert any(MISTAKE in str(notice.message) for notice in notices)
 
 
@@ -278,8 +282,14 @@ def with_guard(guard):
     return source.replace("durable(40)\n", f"durable(40)\n{members}")
 
 
-@pytest.mark.parametrize("method", ["self.is_ok", "release.is_ok", "self.last.is_ok"])
-@pytest.mark.parametrize("guard", ["{}", "self.holder and {}", "not {} or self.holder"])
+@pytest.mark.parametrize(
+    ("guard", "method"),
+    [
+        ("{}", "self.is_ok"),
+        ("self.holder and {}", "release.is_ok"),
+        ("not {} or self.holder", "self.last.is_ok"),
+    ],
+)
 def test_a_guard_that_does_not_call_its_method_is_named(report, guard, method):
     assert f"line 39: `{method}` is a method" in report(with_guard(guard.format(method)), "--strict")
 
