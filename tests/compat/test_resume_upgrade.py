@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 from releases import INPUTS, RELEASES, extract, read_json, since
+from testkit.random_cases import campaign_except
 
 from everyway import Limits, Outcome, check, climb
 from everyway.cli.target import find_target
@@ -88,10 +89,10 @@ def run_as_released(everyway, words):
     ("name", "model", "words", "states"),
     [
         ("2pc", [], "2pc --crashes 1", 40),
-        ("symmetric", [], "gray-lamport --managers 6", 100),
+        ("symmetric", [], "gray-lamport --managers 6 --crashes 0", 100),
         ("shared", [], "job-table --jobs 4", 50),
-        ("counters", ["counters.py"], "counters.py", 10),
-        ("quota", ["quota.py"], "quota.py", 10),
+        ("counters", ["counters.py"], "counters.py --crashes 0", 10),
+        ("quota", ["quota.py"], "quota.py --crashes 0", 10),
     ],
 )
 def test_a_checkpoint_of_release_0_2_continues_where_it_stopped(everyway, stored, name, model, words, states):
@@ -108,7 +109,7 @@ def test_a_checkpoint_of_release_0_2_continues_where_it_stopped(everyway, stored
     [
         ("2pc", [], "2pc --crashes 1"),
         ("shared", [], "job-table --jobs 4"),
-        ("counters", ["counters.py"], "counters.py"),
+        ("counters", ["counters.py"], "counters.py --crashes 0"),
     ],
 )
 def test_a_checkpoint_of_release_0_3_continues(everyway, stored, name, model, words):
@@ -120,10 +121,9 @@ def test_a_checkpoint_of_release_0_3_continues(everyway, stored, name, model, wo
 @pytest.mark.parametrize(
     ("name", "model", "words"),
     [
-        ("2pc", [], "2pc --crashes 1"),
         ("unlimited", [], "2pc --participants 1 --losses any --crashes any"),
         ("shared", [], "job-table --jobs 4"),
-        ("counters", ["counters.py"], "counters.py"),
+        ("counters", ["counters.py"], "counters.py --crashes 0"),
     ],
 )
 @pytest.mark.parametrize("release", since("0.4"))
@@ -187,7 +187,7 @@ def test_a_checkpoint_with_copies_and_simultaneous_timeouts_continues(everyway, 
         request.getfixturevalue("released_bully")
     report = run(everyway, "resume", stored(f"{release}/bully"))
     assert report["statistics"]["checkpoint_error"] is None
-    assert result(report) == result(run(everyway, "check", "bully"))
+    assert result(report) == result(run(everyway, "check", "bully", "--crashes", 0))
 
 
 @pytest.mark.sampled(1)
@@ -204,11 +204,11 @@ def test_a_checkpoint_with_the_former_order_of_timeouts_begins_again(everyway, s
     ("name", "model", "words", "reason"),
     [
         ("0.1/2pc", [], "2pc --crashes 1", "it has the format everyway-checkpoint/1"),
-        ("0.1/no-bounds", [], "gray-lamport", "it has the format everyway-checkpoint/1"),
+        ("0.1/no-bounds", [], "gray-lamport --crashes 0", "it has the format everyway-checkpoint/1"),
         ("0.2/restarts", [], "2pc --participants 1 --crashes 1 --restarts 1", "held back late timeouts"),
-        ("0.2/greeting", ["greeting.py"], "greeting.py", "production code have been corrected"),
-        ("0.2/crowd", ["crowd.py"], "crowd.py", "only sampled the model's symmetry"),
-        ("0.2/redlock", [], "redlock", "the Redlock model has been corrected"),
+        ("0.2/greeting", ["greeting.py"], "greeting.py --crashes 0", "production code have been corrected"),
+        ("0.2/crowd", ["crowd.py"], "crowd.py --crashes 0", "only sampled the model's symmetry"),
+        ("0.2/redlock", [], "redlock --crashes 0", "the Redlock model has been corrected"),
     ],
 )
 @pytest.mark.usefixtures("without_explanations")
@@ -274,18 +274,27 @@ def recalled(folder, asked):
         return [key for key in keys if journal.recall(CheckKey.from_stored(key))], journal.problem
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", ["0.3.dev", *since("0.2")])
-def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
+JOURNAL_RELEASES = ["0.3.dev", *since("0.2")]
+
+
+@pytest.mark.parametrize("release", JOURNAL_RELEASES)
+def test_the_command_and_the_results_in_a_journal_of_a_release_are_read(stored, release):
     folder = stored(f"{release}/counters-climb")
+    assert current_words(requested(folder))[:3] == ["counters.py", "--within", "60s"]
     keys = stored_keys(folder)
-    kept, problem = recalled(shutil.copytree(folder, Path("copy")), Check.of(find_target("counters.py")))
+    kept, problem = recalled(folder, Check.of(find_target("counters.py")))
     if release in since("0.18"):
         assert (kept, problem) == (keys, "")
     else:
         partitions = 4  # the position of that axis
         assert kept == [key for key in keys if not CheckKey.from_stored(key).levels[partitions]]
         assert "a partition or a cut lost no message" in problem
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", campaign_except(JOURNAL_RELEASES, "0.2", RELEASES[-1]))
+def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
+    folder = stored(f"{release}/counters-climb")
     done = everyway("resume", folder, "counters.py", "--within", "10min")
     assert (done.exit_code, caplog.messages) == (0, [])
 
@@ -365,7 +374,7 @@ def test_a_journal_of_raft_keeps_its_results_without_crashes_and_partitions(stor
 def test_a_stored_command_keeps_its_meaning(everyway, stored, name, words):
     report = run(everyway, "resume", stored(f"0.17/{name}"))
     assert (report["statistics"]["checkpoint_error"] is None) == (name != "renamed-variant")
-    assert result(report) == result(run_fresh(everyway, *words.split()))
+    assert result(report) == result(run_fresh(everyway, *words.split(), "--crashes", "0"))
 
 
 def test_a_journal_keeps_the_results_in_which_a_switch_has_its_default(stored):

@@ -1,16 +1,15 @@
 """The files in ``as_test/`` of an archive were written by ``everyway check --as-test`` of that release."""
 
 import pytest
-from releases import RELEASES, files_in
+from releases import distinct_files, files_in
 
 from everyway import Action
 from everyway.language.shared import Act
 from everyway.testing import CounterexampleFound
 
 SOURCES = {
-    f"{release}/{name}": content.decode()
-    for release in RELEASES
-    for name, content in files_in(release, "as_test").items()
+    f"{release}/{name}": files_in(release, "as_test")[name].decode()
+    for release, name in distinct_files("as_test")
 }
 
 
