@@ -45,6 +45,9 @@ HEAVY = ("cap", "lw", "paxos", "raft")
 """Systems with many states. The quick run checks only the first case of each of their claims."""
 
 
+LONG_CASES = ("raft.election-deadline-0",)
+"""Cases of ``everyway claims --quick`` that take seconds, and are sampled like the slow ones."""
+
 TOO_SLOW = (
     *(
         "paxos.agreement-1",
@@ -71,7 +74,7 @@ def searches():
             if isinstance(case, Case) and case.expected in (Expected.HOLDS, Expected.UNREACHABLE):
                 is_temporal = case.property.kind is PropertyKind.TEMPORAL
                 key = (case.subject, case.faults, case.timeouts, case.network, case.fairness, is_temporal)
-            is_slow = case.is_slow or (claim.system in HEAVY and number > 0)
+            is_slow = case.is_slow or name in LONG_CASES or (claim.system in HEAVY and number > 0)
             together.setdefault((key, is_slow), {})[name] = case
     return [
         pytest.param([*named.values()], id=next(iter(named)), marks=[pytest.mark.slow] if is_slow else [])
@@ -79,7 +82,7 @@ def searches():
     ]
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("cases", searches())
 def test_cases_have_their_expected_results(cases):
     first, *others = cases

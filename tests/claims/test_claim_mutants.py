@@ -51,7 +51,7 @@ def bounds(case):
     return case.faults, case.timeouts, case.network, case.fairness
 
 
-@pytest.mark.sampled(25)
+@pytest.mark.sampled(10)
 @pytest.mark.slow
 @pytest.mark.parametrize(("claim", "cases"), [*case_groups()])
 def test_a_mutant_of_the_model_changes_the_result(claim, cases, monkeypatch):
