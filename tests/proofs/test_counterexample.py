@@ -76,9 +76,9 @@ def test_no_tuple_can_be_removed_from_a_counterexample(name, variant):
 
 @pytest.mark.slow
 def test_counterexamples_are_deterministic():
-    specification = theory_variant(THEOREMS["paxos"].load(), "adopt-any", "paxos").specification()
+    specification = theory_variant(THEOREMS["paxos"].load(), "ignore-highest", "paxos").specification()
     again = prove(specification, SolverLimits(60.0)).refuted[0].counterexample
-    first = refuted("paxos", "adopt-any").counterexample
+    first = refuted("paxos", "ignore-highest").counterexample
     assert (again.before, again.step, again.after) == (first.before, first.step, first.after)
 
 

@@ -293,6 +293,7 @@ def test_an_exception_of_a_faulty_builtin_proves_nothing(monkeypatch):
     assert found.reason == "z3 could not show for all sizes that the promise holds after Host.count."
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_no_random_protocol_with_a_bug_above_a_size_is_proved(tmp_path):
     results = list(random_protocols.results(5, 1, tmp_path))

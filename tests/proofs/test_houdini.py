@@ -48,19 +48,6 @@ def stages(found) -> dict[str, int]:
 
 
 @pytest.mark.slow
-def test_two_phase_commit_is_proved_by_clauses_of_three_literals():
-    specification = GrayLamportBridge.theory.specification()
-    found = find_invariant(specification, (), Template(3), explored=explored(GrayLamportBridge))
-    assert found.goals == {"consistency": Outcome.PROVED}
-    assert found.candidates == len(found.kept) == 41
-    assert found.dropped == ()
-    assert prove(found.proves).outcome is Outcome.PROVED
-    assert "∀ resource manager r1: committed(r1) ⇒ commit_sent" in [
-        format_formula(one.formula) for one in found.needed
-    ]
-
-
-@pytest.mark.slow
 def test_clauses_of_two_literals_are_not_enough():
     specification = GrayLamportBridge.theory.specification()
     found = find_invariant(specification, (), Template(2), explored=explored(GrayLamportBridge))

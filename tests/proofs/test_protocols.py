@@ -10,6 +10,7 @@ from typing import runtime_checkable
 import pytest
 from attrs import evolve, field, frozen
 from party import Guest, Hello, Host, Party, attempt, nobody_greets, party, whole, with_host
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Map, always, assume, durable, every_step, on, parameter, restart, volatile
 from everyway.cli.target import find_target
@@ -426,7 +427,9 @@ def test_unmodified_models_are_proved(name, promises):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("variant", ["commit-on-majority", "participant-log-lost"])
+@pytest.mark.parametrize(
+    "variant", ["commit-on-majority", pytest.param("participant-log-lost", marks=CAMPAIGN)]
+)
 @pytest.mark.usefixtures("full_walks")
 def test_wrong_variants_are_not_proved(variant):
     assert attempt(find_target("2pc", variant)(), "agreement").obstacle == "reachable"

@@ -43,7 +43,7 @@ def test_all_theorems_are_listed(everyway):
 
 @pytest.mark.slow
 def test_a_proof_says_exactly_what_was_proved(everyway):
-    result = everyway("prove", "paxos", *LONG_TIMEOUT)
+    result = everyway("prove", "paxos", *LONG_TIMEOUT, "--no-bridge")
     assert result.exit_code == 0
     description = squeezed(result.stdout)
     assert " ✓ agreement  proved for any number of acceptors, ballots and values\n" in result.stdout

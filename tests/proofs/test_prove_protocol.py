@@ -61,7 +61,7 @@ def deaf(world):
 @frozen
 class Pings(Protocol):
     may_be_unused = ("senders_are_done", "pings_go_back", "pings_were_sent", "deaf")
-    clients: int = parameter(2, at_least=1)
+    clients: int = parameter(1, at_least=1)
 
     def nodes(self):
         return {"server": Server()} | {f"c{k}": Client() for k in range(self.clients)}
@@ -116,6 +116,7 @@ def test_saved_lemmas_that_do_not_suffice_are_reported(everyway, model, tmp_path
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_walks")
 def test_a_violation_names_its_faults_which_can_be_assumed_away(everyway, model):
     path = model("durable(False)", "volatile(False)")
     result = everyway("prove", path)

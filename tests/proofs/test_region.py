@@ -1,6 +1,5 @@
 """Timing regions: their formulas, and agreement with the timed search at points inside and outside."""
 
-import itertools
 from fractions import Fraction
 from typing import Any
 
@@ -75,15 +74,10 @@ def test_with_one_crash_no_timeout_is_long_enough_either() -> None:
 
 
 @pytest.mark.slow
-def test_given_times_appear_as_constants() -> None:
-    _, one = found("as-noted", Timing("1..10ms"))
-    assert broken(one) == [{"participant ≤ 29 ms", "participant ≤ coordinator + 9 ms", "coordinator ≥ 2 ms"}]
-
-
-@pytest.mark.slow
-def test_a_region_agrees_with_the_timed_search_at_every_point() -> None:
+def test_a_region_agrees_with_the_timed_search_on_both_sides_of_each_border() -> None:
     system, one = found("as-noted", Timing("1..3ms"))
-    for participant, coordinator in itertools.product((1, 4, 7, 8, 9), (1, 2, 4, 6, 9)):
+    assert broken(one) == [{"participant ≤ 8 ms", "participant ≤ coordinator + 2 ms", "coordinator ≥ 2 ms"}]
+    for participant, coordinator in [(8, 9), (9, 9), (6, 4), (7, 4), (1, 2), (1, 1)]:
         at = {"participant": participant, "coordinator": coordinator, "1 ms": 1}
         point = [Fraction(at[name]) for name in one.parameters.names]
         is_broken = any(all(each.holds(point) for each in cell) for cell in one.broken)

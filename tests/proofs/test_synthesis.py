@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from attrs import evolve
+from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
 from everyway import Faults, UsageError, at_most, check
@@ -137,11 +138,12 @@ def drawn(family: Family, rng: random.Random) -> Strategy:
 
 
 @pytest.mark.slow
-def test_a_strategy_and_its_protocol_get_the_same_verdicts() -> None:
+@pytest.mark.parametrize("count", [2, pytest.param(6, marks=CAMPAIGN)])
+def test_a_strategy_and_its_protocol_get_the_same_verdicts(count: int) -> None:
     rng = random.Random(1)
     family = Family(2, 2)
     compared = 0
-    while compared < 6:
+    while compared < count:
         strategy = drawn(family, rng)
         found = {
             cut: violations(strategy, (Demand(Promise.CONSISTENT, cut), Demand(Promise.AVAILABLE, cut)))[0]
