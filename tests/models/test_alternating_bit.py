@@ -10,12 +10,11 @@ from everyway.testing import assert_holds, assert_violated
 @pytest.mark.parametrize(
     "faults",
     [
-        {},
         {"losses": 2, "duplicates": 2},
         {"crashes": 1, "restarts": 1},
         {"timeouts": "early", "losses": 1, "duplicates": 1},
     ],
-    ids=["none", "losses and duplicates", "crash", "early timeouts"],
+    ids=["losses and duplicates", "crash", "early timeouts"],
 )
 def test_items_arrive_once_and_in_order_whatever_the_channel_does(faults):
     assert_holds(AlternatingBit(), **faults)
@@ -39,7 +38,7 @@ def test_a_variant_fails(variant, prop, length, faults):
     "variant", ["no-bit", "no-bit-in-acknowledgements", "reordering", "no-retransmission"]
 )
 def test_the_variants_hold_without_faults(variant):
-    assert_holds(AlternatingBit.variants()[variant]())
+    assert_holds(AlternatingBit.variants()[variant](), crashes=0)
 
 
 def test_one_loss_does_not_expose_unnumbered_acknowledgements():

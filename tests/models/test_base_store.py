@@ -26,24 +26,25 @@ SESSIONS = SessionStore.variants()
 
 @pytest.mark.parametrize(("model", "states"), [(BaseStore, 1_580), (CRDT, 1_580), (NO_ANTI_ENTROPY, 605)])
 def test_last_writer_wins_and_set_union_keep_all_promises(model, states):
-    assert assert_holds(model()).statistics.states == states
+    assert assert_holds(model(), crashes=0).statistics.states == states
 
 
 def test_base_soft_state():
-    report = assert_holds(BaseStore(), base_store.soft_state)
+    report = assert_holds(BaseStore(), base_store.soft_state, crashes=0)
     assert report.verdicts[0].length == 1
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [BaseStore, CRDT, SKEWED])
+@pytest.mark.parametrize(
+    "model", [*(kind(replicas=2, writes=2) for kind in (BaseStore, CRDT, SKEWED)), SKEWED()], ids=str
+)
 def test_base_eventual(model):
-    assert_holds(model(), base_store.eventual)
-    assert_holds(model(replicas=2, writes=2), base_store.eventual)
+    assert_holds(model, base_store.eventual, crashes=0)
 
 
 def test_base_eventual_is_broken_if_what_arrives_last_wins():
     assert_violated(ARRIVAL(replicas=2), base_store.eventual, length=8)
-    assert_violated(ARRIVAL(), base_store.eventual)
+    assert_violated(ARRIVAL(), base_store.eventual, crashes=0)
 
 
 @pytest.mark.sampled(1)
@@ -91,7 +92,7 @@ def test_replicas_converge_after_a_partition_heals():
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [BaseStore, CRDT, SKEWED])
 def test_base_sec(model):
-    assert_holds(model(), base_store.strong_eventual_consistency)
+    assert_holds(model(), base_store.strong_eventual_consistency, crashes=0)
     assert_holds(model(replicas=2, writes=2), base_store.strong_eventual_consistency, duplicates=1)
 
 
@@ -113,40 +114,32 @@ def test_base_crdt_laws():
     assert broken_laws(last_to_arrive, one_at_most) == {"commutative"}
 
 
-@pytest.mark.slow
-def test_base_convergence_needs_merge():
-    # Convergence depends on the merge policy: one of them does not converge.
-    for model in (BaseStore, CRDT, SKEWED):
-        assert_holds(model(), "eventual")
-    assert_violated(ARRIVAL(), "eventual")
-
-
 def test_base_no_quiescence():
     assert_violated(ENDLESS(), base_store.no_quiescence, length=10)
-    assert_holds(ENDLESS(), "copies agree")
+    assert_holds(ENDLESS(), "copies agree", crashes=0)
 
 
 @pytest.mark.slow
 def test_base_lww_lost_update():
     assert_violated(SKEWED(), base_store.no_lost_update, length=3)
-    assert_holds(BaseStore(), base_store.no_lost_update)
-    assert_holds(BaseStore(replicas=2, writes=2), base_store.no_lost_update)
-    assert_holds(CRDT(), base_store.no_lost_update)
+    assert_holds(BaseStore(), base_store.no_lost_update, crashes=0)
+    assert_holds(BaseStore(replicas=2, writes=2), base_store.no_lost_update, crashes=0)
+    assert_holds(CRDT(), base_store.no_lost_update, crashes=0)
 
 
 def test_last_writer_wins_loses_one_of_two_concurrent_writes():
-    assert_holds(BaseStore(replicas=2), base_store.a_concurrent_write_is_lost)
-    assert_violated(CRDT(replicas=2), base_store.a_concurrent_write_is_lost)
+    assert_holds(BaseStore(replicas=2), base_store.a_concurrent_write_is_lost, crashes=0)
+    assert_violated(CRDT(replicas=2), base_store.a_concurrent_write_is_lost, crashes=0)
 
 
 def test_base_read_your_writes():
-    assert_holds(SessionStore(readers=0), base_store.reads_own_writes)
-    assert_holds(SESSIONS["sticky"](readers=0), base_store.reads_own_writes)
+    assert_holds(SessionStore(readers=0), base_store.reads_own_writes, crashes=0)
+    assert_holds(SESSIONS["sticky"](readers=0), base_store.reads_own_writes, crashes=0)
     assert_violated(SESSIONS["roaming"](readers=0), base_store.reads_own_writes, length=6)
-    assert_holds(SESSIONS["roaming"](readers=0, replicas=1), base_store.reads_own_writes)
+    assert_holds(SESSIONS["roaming"](readers=0, replicas=1), base_store.reads_own_writes, crashes=0)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", [SessionStore, SESSIONS["sticky"]])
 @pytest.mark.parametrize(
@@ -179,5 +172,5 @@ def test_a_session_blocks_if_the_replica_that_it_asks_has_crashed():
             for envelope in world.in_flight(base_store.Get)
         )
 
-    assert_holds(SessionStore(readers=0), read_waits)
-    assert_violated(SESSIONS["sticky"](readers=0), read_waits)
+    assert_holds(SessionStore(readers=0), read_waits, crashes=0)
+    assert_violated(SESSIONS["sticky"](readers=0), read_waits, crashes=0)

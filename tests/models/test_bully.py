@@ -7,9 +7,8 @@ from everyway.models.bully import Bully
 from everyway.testing import assert_holds, assert_violated
 
 
-@pytest.mark.parametrize("crashes", [0, 1, 2])
-def test_the_highest_live_process_leads_despite_crashes(crashes):
-    assert_holds(Bully(), crashes=crashes)
+def test_the_highest_live_process_leads_despite_crashes():
+    assert_holds(Bully(), crashes=2)
 
 
 def test_a_wrong_suspicion_changes_nothing():
@@ -33,4 +32,4 @@ def test_a_restart_races_with_the_previous_announcement():
     ],
 )
 def test_a_variant_fails(variant, prop, length):
-    assert_violated(Bully.variants()[variant](), prop, length=length)
+    assert_violated(Bully.variants()[variant](), prop, length=length, crashes=0)

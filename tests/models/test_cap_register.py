@@ -55,9 +55,17 @@ def test_cap_cp_loses_minority():
 
 @pytest.mark.slow
 def test_cap_cp_keeps_majority():
+    assert (
+        check(Cap(reads=1), [linearizable, majority_side_available], faults=PARTITION).outcome
+        is Outcome.HOLDS
+    )
+
+
+@pytest.mark.campaign
+@pytest.mark.slow
+def test_cap_cp_keeps_majority_with_two_reads():
     cut_off = Faults(partitions=at_most(1, "N3"), heals=0)
     assert check(Cap(), [linearizable, majority_side_available], faults=cut_off).outcome is Outcome.HOLDS
-    assert length(Cap(reads=1), majority_side_available, PARTITION) is None
 
 
 def test_cap_ap_always_answers():
@@ -94,10 +102,9 @@ def test_cp_refuses_without_a_partition_only_on_early_timeouts():
 
 def test_cap_literal_a():
     # If an error counts as a response, all three properties hold together.
-    model = CP(reads=1)
-    assert length(model, linearizable, PARTITION) is None
-    assert length(model, returns, PARTITION) is None
-    assert length(model, available, PARTITION) == 3
+    verdicts = check(CP(reads=1), [linearizable, returns, available], faults=PARTITION).verdicts
+    assert [one.outcome for one in verdicts] == [Outcome.HOLDS, Outcome.HOLDS, Outcome.VIOLATED]
+    assert verdicts[-1].length == 3
 
 
 def deliveries(model, prop):

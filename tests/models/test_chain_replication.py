@@ -23,14 +23,14 @@ def crashes(count):
 
 @pytest.mark.parametrize(("servers", "states"), [(1, 558), (2, 1_702), (3, 3_432)])
 def test_the_textbook_keeps_its_promises(servers, states):
-    report = assert_holds(ChainReplication(servers=servers, writers=2))
+    report = assert_holds(ChainReplication(servers=servers, writers=2), crashes=0)
     assert report.statistics.states == states
 
 
 @pytest.mark.slow
 def test_all_servers_but_one_may_crash():
     assert_holds(ChainReplication(servers=2), crashes=crashes(1))
-    assert_holds(ChainReplication(reads=1), crashes=crashes(2))
+    assert_holds(ChainReplication(reads=1), crashes=crashes(2), copies=1)
 
 
 def test_a_restarted_client_retries():
@@ -82,7 +82,7 @@ def test_a_write_takes_n_plus_one_messages_and_a_read_two(servers):
 
 def test_reads_at_the_head_see_updates_that_its_crash_loses():
     model = VARIANTS["read-at-head"]
-    assert_holds(model())
+    assert_holds(model(), crashes=0)
     assert_violated(model(servers=2), linearizable, length=12, crashes=crashes(1))
     # One read is not enough: a second one must see an older value.
     assert_holds(model(servers=2, reads=1), crashes=crashes(1))
@@ -91,7 +91,7 @@ def test_reads_at_the_head_see_updates_that_its_crash_loses():
 @pytest.mark.slow
 def test_updates_lost_in_the_middle_must_be_resent():
     model = VARIANTS["no-resend"]
-    assert_holds(model())
+    assert_holds(model(), crashes=0)
     assert_violated(model(reads=1), available, length=8, crashes=crashes(1))
     assert_violated(model(writers=2, reads=0), update_propagation, length=9, crashes=crashes(1))
     assert_holds(model(servers=2, reads=1), crashes=crashes(1))
@@ -99,4 +99,4 @@ def test_updates_lost_in_the_middle_must_be_resent():
 
 def test_acknowledging_at_the_head_is_wrong_without_any_fault():
     assert_violated(VARIANTS["answer-at-head"](), linearizable, length=6)
-    assert_holds(VARIANTS["answer-at-head"](servers=1))
+    assert_holds(VARIANTS["answer-at-head"](servers=1), crashes=0)

@@ -20,7 +20,7 @@ def servers(count):
 
 @pytest.mark.parametrize("model", [Cluster, SPLIT, HYBRID, VARIANTS["stateful"], LoadShedding])
 def test_without_faults_every_promise_is_kept(model):
-    assert_holds(model())
+    assert_holds(model(), crashes=0)
 
 
 @pytest.mark.slow
@@ -35,7 +35,9 @@ def test_a_client_that_is_not_answered_in_time_calls_another_server():
     answered = cluster.every_call_is_answered
     assert assert_holds(Cluster(), answered, losses=1).statistics.states == 54
     assert_holds(Cluster(), answered, restarts=1, **servers(1))
-    assert_holds(Cluster(), answered, timeouts="early")
+    assert_holds(
+        Cluster(), answered, timeouts="early", crashes=0, copies=1
+    )  # one copy of each call in flight
 
 
 @pytest.mark.parametrize("faults", [{"losses": 3}, {"crashes": 2, "losses": 1}, {"suspicions": 3}], ids=str)
@@ -50,12 +52,12 @@ def test_stored_values_survive_a_crash():
 
 def test_cluster_stale():
     assert_violated(VARIANTS["stateful-lazy"](), cluster.reads_are_fresh, length=6)
-    assert_holds(VARIANTS["stateful-lazy"](copies=1), cluster.reads_are_fresh)
+    assert_holds(VARIANTS["stateful-lazy"](copies=1), cluster.reads_are_fresh, crashes=0)
 
 
 @pytest.mark.parametrize("copies", [1, 2, 3])
 def test_synchronous_replication_prevents_stale_reads(copies):
-    assert_holds(VARIANTS["stateful"](copies=copies), ["reads are fresh", "a new value is read"])
+    assert_holds(VARIANTS["stateful"](copies=copies), ["reads are fresh", "a new value is read"], crashes=0)
 
 
 @pytest.mark.slow
@@ -121,7 +123,7 @@ def test_the_core_is_served_again_once_the_gateway_is_back():
 
 def test_impartial_shedding_can_refuse_core_jobs():
     assert_violated(IMPARTIAL(), cluster.core_available, length=5)
-    assert_holds(IMPARTIAL(workers=3), cluster.core_available)
+    assert_holds(IMPARTIAL(workers=3), cluster.core_available, crashes=0)
 
 
 def test_reordered_assignments_can_starve_core_jobs():
@@ -129,6 +131,6 @@ def test_reordered_assignments_can_starve_core_jobs():
 
 
 def test_base_degrades():
-    assert_holds(LoadShedding(), cluster.degrades)
-    assert_violated(LoadShedding(workers=3), cluster.degrades)
+    assert_holds(LoadShedding(), cluster.degrades, crashes=0)
+    assert_violated(LoadShedding(workers=3), cluster.degrades, crashes=0)
     assert_holds(LoadShedding(workers=3), cluster.degrades, **workers(1))

@@ -22,13 +22,15 @@ from everyway.testing import assert_holds, assert_violated
 
 @pytest.mark.parametrize("kind", [PnCounter, OrSet, LwwMap])
 def test_crdts_converge_with_one_update_each(kind):
-    assert_holds(kind(updates=1), [strong_convergence, nothing_is_made_up, convergence, everything_is_seen])
+    assert_holds(
+        kind(updates=1), [strong_convergence, nothing_is_made_up, convergence, everything_is_seen], crashes=0
+    )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("kind", "states"), [(OrSet, 11_573), (LwwMap, 11_125)])
 def test_crdts_converge_with_two_updates_each(kind, states):
-    report = assert_holds(kind(), [strong_convergence, nothing_is_made_up, convergence])
+    report = assert_holds(kind(), [strong_convergence, nothing_is_made_up, convergence], crashes=0)
     assert report.statistics.states == states
 
 
@@ -66,7 +68,7 @@ def test_a_variant_fails(kind, variant, updates, prop, length):
     ],
 )
 def test_variants_keep_their_other_properties(kind, variant, updates, prop):
-    assert_holds(kind.variants()[variant](updates=updates), prop)
+    assert_holds(kind.variants()[variant](updates=updates), prop, crashes=0)
 
 
 def runs(start, replica, length):

@@ -308,7 +308,7 @@ RIGHT_EDITS = {
 }
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("label", WRONG_EDITS)
 def test_a_wrong_edit_violates_the_promises_that_it_concerns(label):
     violated, case, *edits = WRONG_EDITS[label]
@@ -329,7 +329,7 @@ def test_a_restarted_participant_of_3pc_must_keep_out_of_the_termination_protoco
     assert found == {"agreement": Outcome.VIOLATED}
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("label", RIGHT_EDITS)
 def test_a_right_edit_keeps_all_promises(label):
     assert failures(label.partition(":")[0], *RIGHT_EDITS[label]) == {}

@@ -1,6 +1,7 @@
 """Kafka's in-sync replicas keep acknowledged records, and the variants lose them."""
 
 import pytest
+from testkit.random_cases import CAMPAIGN
 
 from everyway.language import System, at_most
 from everyway.models import kafka_isr
@@ -12,13 +13,18 @@ TWICE = {"crashes": at_most(2, "broker"), "restarts": 1}
 
 
 def test_without_faults_everything_is_acknowledged():
-    assert_holds(KafkaIsr(brokers=3))
+    assert_holds(KafkaIsr(brokers=3), crashes=0)
 
 
 @pytest.mark.slow
-def test_nothing_that_was_acknowledged_is_lost_and_logs_agree():
-    assert_holds(KafkaIsr(records=1), [LOST, kafka_isr.logs_agree], **TWICE)
-    assert_holds(KafkaIsr(), [LOST, kafka_isr.logs_agree], crashes=at_most(1, "broker"), restarts=1)
+@pytest.mark.parametrize(("records", "crashes"), [(1, 2), pytest.param(2, 1, marks=CAMPAIGN)])
+def test_nothing_that_was_acknowledged_is_lost_and_logs_agree(records, crashes):
+    assert_holds(
+        KafkaIsr(records=records),
+        [LOST, kafka_isr.logs_agree],
+        crashes=at_most(crashes, "broker"),
+        restarts=1,
+    )
 
 
 @pytest.mark.sampled(2)
@@ -30,7 +36,7 @@ def test_nothing_that_was_acknowledged_is_lost_and_logs_agree():
         ("unclean-election", 9, TWICE),
         ("leader-acknowledges", 4, {"crashes": at_most(1, "broker")}),
         ("pending-not-counted", 13, TWICE),
-        ("old-epoch-after-restart", 15, TWICE | {"restarts": 2}),
+        pytest.param("old-epoch-after-restart", 15, TWICE | {"restarts": 2}, marks=CAMPAIGN),
     ],
 )
 def test_a_variant_loses_an_acknowledged_record(variant, length, faults):

@@ -9,7 +9,7 @@ from everyway.testing import assert_holds, assert_violated
 
 
 def test_requests_are_granted_in_timestamp_order():
-    report = assert_holds(LamportMutex())
+    report = assert_holds(LamportMutex(), crashes=0)
     assert report.statistics.states == 1_805
 
 
@@ -33,4 +33,4 @@ def test_a_single_process_gets_the_lock():
         """Somebody waits."""
         return any(process.state is lamport_mutex.State.WAITING for process in world)
 
-    assert_holds(LamportMutex(processes=1), [lamport_mutex.every_request_is_granted, waits])
+    assert_holds(LamportMutex(processes=1), [lamport_mutex.every_request_is_granted, waits], crashes=0)

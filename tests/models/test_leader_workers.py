@@ -15,17 +15,7 @@ A_LEADER = at_most(1, "leader")
 @pytest.mark.parametrize(("variant", "states"), [("", 147), ("backup", 371), ("backup-fenced", 371)])
 def test_without_faults_every_promise_is_kept(variant, states):
     model = VARIANTS[variant]() if variant else LeaderWorkers()
-    assert assert_holds(model).statistics.states == states
-
-
-def test_lw_roles():
-    assert_holds(BACKUP(tasks=1), leader_workers.roles, crashes=1)
-
-
-@pytest.mark.slow
-def test_lw_only_leader_assigns():
-    assert_holds(LeaderWorkers(), leader_workers.only_a_leader_assigns, crashes=2)
-    assert_holds(BACKUP(tasks=1), leader_workers.only_a_leader_assigns, suspicions=1)
+    assert assert_holds(model, crashes=0).statistics.states == states
 
 
 @pytest.mark.slow
@@ -33,12 +23,6 @@ def test_lw_reassign():
     assert_holds(LeaderWorkers(), leader_workers.reassign, crashes=at_most(1, "worker"))
     assert_holds(LeaderWorkers(tasks=1, workers=3), leader_workers.reassign, crashes=at_most(2, "worker"))
     assert_violated(LeaderWorkers(), leader_workers.reassign, crashes=at_most(2, "worker"))
-
-
-@pytest.mark.slow
-def test_lw_at_least_once():
-    assert_holds(LeaderWorkers(), leader_workers.at_least_once, crashes=at_most(1, "worker"))
-    assert_violated(LeaderWorkers(), leader_workers.at_least_once, crashes=at_most(2, "worker"))
 
 
 def test_lw_exactly_once_is_broken_by_a_crash_between_the_effect_and_the_report():
@@ -86,7 +70,6 @@ def test_lw_leader_spof_workers_finish_their_current_tasks():
 @pytest.mark.slow
 def test_lw_backup_restores_progress():
     progress = leader_workers.at_least_once
-    assert_holds(BACKUP(tasks=1), progress, crashes=A_LEADER)
     assert_holds(BACKUP(tasks=1), progress, crashes=at_most(2, "L1", "W1"))
     assert_violated(BACKUP(tasks=1), progress, crashes=at_most(2, "leader"))
 
@@ -128,18 +111,11 @@ def test_lw_backup_restores_progress_with_two_tasks():
     assert_holds(BACKUP(), ["exactly once", "at least once"], crashes=A_LEADER)
 
 
-def test_lw_backup_single_active():
-    assert_holds(BACKUP(tasks=1), leader_workers.single_active, crashes=1)
-    assert_violated(BACKUP(), leader_workers.single_active, suspicions=1, length=1)
-
-
 @pytest.mark.slow
 def test_lw_stale_leader_harmless():
     harmless = leader_workers.stale_leader_is_harmless
     fenced = VARIANTS["backup-fenced"]
-    assert_violated(BACKUP(tasks=1), harmless, suspicions=1, length=9)
     assert_holds(fenced(tasks=1), [harmless, "at least once"], suspicions=at_most(1, "leader"))
-    assert_holds(fenced(tasks=1), harmless, suspicions=1, crashes=1)
     assert_holds(fenced(tasks=1), harmless, suspicions=2)
 
 

@@ -53,9 +53,8 @@ def test_fencing_does_not_give_mutual_exclusion():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("faults", [{}, A_CLIENT_CRASHES])
-def test_with_accurate_clocks_and_no_pauses_leases_are_enough(faults):
-    assert check(VARIANTS["synchronous"](), faults=Faults(**faults)).outcome is Outcome.HOLDS
+def test_with_accurate_clocks_and_no_pauses_leases_are_enough():
+    assert check(VARIANTS["synchronous"](), **A_CLIENT_CRASHES).outcome is Outcome.HOLDS
     assert length(VARIANTS["synchronous"](), timeouts=Timeouts.EARLY) == 11
 
 

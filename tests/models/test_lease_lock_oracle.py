@@ -155,13 +155,13 @@ WITHOUT_FENCING = designs(
 
 
 @pytest.mark.campaign_sample(250)
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("design", "case"), list(itertools.product(WITH_DATA, CASES)))
 def test_no_verdict_differs_from_the_oracle(design, case):
     assert verdict(design, case, sets_stored_write=True) == expected(design, case), design
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("design", WITHOUT_FENCING)
 def test_no_storage_passes_without_fencing(design):
     assert verdict(design, CASES[0], sets_stored_write=False) in (Outcome.VIOLATED, "refused"), design

@@ -11,12 +11,12 @@ SAFE = [multi_paxos.one_command_for_each_slot, multi_paxos.logs_agree]
 
 @pytest.mark.slow
 def test_one_slot_is_paxos():
-    assert_holds(MultiPaxos(slots=1))
+    assert_holds(MultiPaxos(slots=1), crashes=0)
 
 
 @pytest.mark.slow
 def test_two_slots_are_a_log():
-    assert assert_holds(MultiPaxos(acceptors=2)).statistics.states == 4_746
+    assert assert_holds(MultiPaxos(acceptors=2), crashes=0).statistics.states == 4_746
 
 
 @pytest.mark.sampled(1)
@@ -37,4 +37,4 @@ def test_a_variant_fails(variant, shown_at, prop, length):
 
 @pytest.mark.slow
 def test_skipping_gaps_is_harmless_with_one_slot():
-    assert_holds(multi_paxos.SkipGap(slots=1), SAFE)
+    assert_holds(multi_paxos.SkipGap(slots=1), SAFE, crashes=0)

@@ -13,8 +13,8 @@ CRASH = {"crashes": 1, "restarts": 1}
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "faults",
-    [{}, CRASH, {"losses": 2}, {"duplicates": 1}, {"premature": 2}],
-    ids=["none", "crash", "losses", "duplicate", "premature timeouts"],
+    [CRASH, {"losses": 2}, {"duplicates": 1}, {"premature": 2}],
+    ids=["crash", "losses", "duplicate", "premature timeouts"],
 )
 def test_every_promise_holds_whatever_fails(faults):
     assert_holds(Outbox(), **faults)

@@ -10,8 +10,8 @@ from everyway.testing import assert_holds, assert_violated
 
 @pytest.mark.slow
 def test_it_refines_transaction_commit_and_does_not_block():
-    report = assert_holds(PaxosCommit())
-    assert report.statistics.states == 61_152
+    report = assert_holds(PaxosCommit(), crashes=0)
+    assert (report.statistics.states, report.notices) == (61_152, ())
 
 
 @pytest.mark.slow

@@ -48,7 +48,7 @@ def test_omitting_a_rule_is_detected_at_the_variants_default_bounds(variant, fau
     ids=str,
 )
 def test_the_protocol_itself_keeps_its_promises(bounds, states):
-    assert assert_holds(Raft(**bounds)).statistics.states == states
+    assert assert_holds(Raft(**bounds), crashes=0).statistics.states == states
 
 
 @pytest.mark.slow

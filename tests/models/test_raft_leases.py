@@ -10,8 +10,8 @@ from everyway.testing import assert_holds, assert_violated
 
 @pytest.mark.slow
 def test_the_textbook_keeps_its_promises():
-    report = assert_holds(RaftLeases())
-    assert report.statistics.states == 54_718
+    report = assert_holds(RaftLeases(), crashes=0)
+    assert (report.statistics.states, report.notices) == (54_718, ())
     assert report["a read is answered"].length == 7
 
 
@@ -41,4 +41,4 @@ def test_the_leader_of_the_last_term_takes_no_lease():
 
 @pytest.mark.slow
 def test_read_index_reads_keep_their_promises():
-    assert_holds(RaftReads())
+    assert assert_holds(RaftReads(), crashes=0).notices == ()

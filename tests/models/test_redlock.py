@@ -12,9 +12,7 @@ A_SERVER_RESTARTS = {"crashes": at_most(1, "server"), "restarts": 1}
 
 def length(model, prop=mutual_exclusion, timeouts=None, **faults):
     """Return the length of the shortest counterexample or witness, or None if there is none."""
-    report = check(
-        model, [prop], faults=Faults(**faults), timeouts=timeouts, stop_when_decided=True, symmetry=False
-    )
+    report = check(model, [prop], faults=Faults(**faults), timeouts=timeouts, stop_when_decided=True)
     assert report.outcome is not Outcome.UNKNOWN
     return report.verdicts[0].length
 
@@ -22,7 +20,7 @@ def length(model, prop=mutual_exclusion, timeouts=None, **faults):
 def test_mutual_exclusion_holds_with_accurate_clocks_and_no_crashes():
     report = check(Redlock(), symmetry=False)
     assert report.outcome is Outcome.HOLDS
-    assert report.statistics.states == 98_387
+    assert (report.statistics.states, report.notices) == (98_387, ())
 
 
 @pytest.mark.parametrize("servers", [1, pytest.param(3, marks=CAMPAIGN)])
@@ -50,9 +48,8 @@ def test_a_client_that_restarts_does_not_count_the_grants_of_its_first_attempt(v
 
 @pytest.mark.slow
 def test_a_client_that_crashes_does_not_keep_the_lock():
-    faults = {"crashes": at_most(1, "client")}
-    assert length(Redlock(), the_lock_is_free, **faults) is None
-    assert length(Redlock(), **faults) is None
+    report = check(Redlock(servers=2), [the_lock_is_free, mutual_exclusion], crashes=at_most(1, "client"))
+    assert [verdict.outcome for verdict in report.verdicts] == [Outcome.HOLDS, Outcome.HOLDS]
 
 
 @pytest.mark.slow

@@ -36,7 +36,7 @@ def test_the_overdraft_shows_once_a_replica_knows_both_withdrawals():
 
 
 def test_a_large_enough_balance_is_never_overdrawn():
-    assert_holds(VARIANTS["withdraw-locally"](opening=2), never_overdrawn)
+    assert_holds(VARIANTS["withdraw-locally"](opening=2), never_overdrawn, crashes=0)
 
 
 @pytest.mark.parametrize("replicas", [2, 3])
@@ -55,13 +55,13 @@ def test_escrow_makes_withdrawals_safe_and_available(replicas):
 
 def test_escrow_needs_fifo_links():
     assert_violated(VARIANTS["escrow"](), never_overdrawn, length=4, network="bag")
-    assert_holds(VARIANTS["escrow"](deposits=0), never_overdrawn, network="bag")
+    assert_holds(VARIANTS["escrow"](deposits=0), never_overdrawn, network="bag", crashes=0)
 
 
 @pytest.mark.slow
 def test_asking_first_is_safe_but_not_available():
     model = VARIANTS["ask-first"]()
-    assert_holds(model)
+    assert_holds(model, crashes=0)
     assert_holds(model, never_overdrawn, **PERMANENT_PARTITION)
     assert_violated(model, available, length=5, **PERMANENT_PARTITION)
     assert_holds(model, available, partitions=1)
@@ -69,4 +69,4 @@ def test_asking_first_is_safe_but_not_available():
 
 @pytest.mark.slow
 def test_a_withdrawal_is_not_booked_before_the_deposit_that_covers_it():
-    assert_holds(VARIANTS["ask-first"](replicas=3), [never_overdrawn, converges])
+    assert_holds(VARIANTS["ask-first"](replicas=3), [never_overdrawn, converges], crashes=0)

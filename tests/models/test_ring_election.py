@@ -12,7 +12,6 @@ from everyway.models.ring_election import RingElection, State
 from everyway.testing import assert_holds, assert_violated
 
 
-@pytest.mark.slow
 def arrangements(count):
     """Return every arrangement of the numbers 1 to ``count`` on a ring, up to rotation."""
     return ["-".join(map(str, (count, *rest))) for rest in permutations(range(1, count))]
@@ -20,7 +19,7 @@ def arrangements(count):
 
 @pytest.mark.parametrize("arrangement", arrangements(4))
 def test_the_greatest_number_wins_in_every_arrangement(arrangement):
-    assert_holds(RingElection(arrangement=arrangement))
+    assert_holds(RingElection(arrangement=arrangement), crashes=0)
 
 
 def test_one_process_elects_itself():

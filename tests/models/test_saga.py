@@ -10,12 +10,16 @@ from everyway.testing import assert_holds, assert_violated
 
 @pytest.mark.parametrize(
     "faults",
-    [{}, {"crashes": 1, "restarts": 1}, {"losses": 2}, {"duplicates": 1}, {"timeouts": "early", "steps": 2}],
-    ids=["none", "crash", "losses", "duplicate", "early timeouts"],
+    [
+        {"crashes": 1, "restarts": 1},
+        {"losses": 2},
+        {"duplicates": 1},
+        {"crashes": 0, "timeouts": "early", "steps": 2},
+    ],
+    ids=["crash", "losses", "duplicate", "early timeouts"],
 )
 def test_every_promise_holds_whatever_fails(faults):
-    steps = {"steps": faults.pop("steps")} if "steps" in faults else {}
-    assert_holds(Saga(**steps), **faults)
+    assert_holds(Saga, **faults)
 
 
 @pytest.mark.parametrize(
@@ -32,4 +36,4 @@ def test_a_variant_fails(variant, prop, length, faults):
 
 
 def test_with_two_steps_the_order_of_compensation_cannot_be_wrong():
-    assert_holds(saga.ForwardCompensation(steps=2), saga.in_reverse_order)
+    assert_holds(saga.ForwardCompensation(steps=2), saga.in_reverse_order, crashes=0)

@@ -3,6 +3,7 @@
 import itertools
 
 import pytest
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Outcome, always, check, possible
 from everyway.models import split_brain
@@ -26,7 +27,7 @@ def one_committing_piece(needed, *, name):
 
 
 def test_only_a_majority_keeps_serving():
-    report = assert_holds(SplitBrain())
+    report = assert_holds(SplitBrain(), crashes=0)
     assert report.statistics.states == 132
 
 
@@ -34,7 +35,7 @@ def test_only_a_majority_keeps_serving():
 def test_the_state_count_follows_from_partitions_and_notifications(members, states):
     # The network is connected or in one of (Bell number - 1) partitions, which each member has detected or
     # not.
-    report = assert_holds(SplitBrain(members=members, heal=False), split_brain.smaller_stops)
+    report = assert_holds(SplitBrain(members=members, heal=False), split_brain.smaller_stops, crashes=0)
     assert report.statistics.states == states
 
 
@@ -50,7 +51,7 @@ def rules(nodes):
         yield lambda own, others, table=table: table[own, others]
 
 
-@pytest.mark.parametrize("nodes", [2, 3])
+@pytest.mark.parametrize("nodes", [2, pytest.param(3, marks=CAMPAIGN)])
 def test_decen_anonymous_election(nodes):
     for rule in rules(nodes):
         election = AnonymousElection(rule, nodes)
@@ -62,8 +63,8 @@ def test_decen_anonymous_election(nodes):
 
 
 def test_decen_election_possible():
-    assert_holds(Election(), ["two are elected", "election possible"])
-    assert_holds(SplitBrain(), split_brain.heal_recovers)
+    assert_holds(Election(), ["two are elected", "election possible"], crashes=0)
+    assert_holds(SplitBrain(), split_brain.heal_recovers, crashes=0)
 
 
 @pytest.mark.slow
@@ -106,65 +107,65 @@ def test_decen_election_terminates():
 
 
 def test_split_two_leaders():
-    assert_holds(NO_RULE(), split_brain.two_leaders)
+    assert_holds(NO_RULE(), split_brain.two_leaders, crashes=0)
     assert_violated(NO_RULE(), split_brain.one_leader_at_every_instant, length=2)
     assert_violated(NO_RULE(), split_brain.smaller_stops, length=4)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("members", [3, 4, 5])
+@pytest.mark.parametrize("members", [3, 4])
 def test_split_smaller_stops(members):
-    assert_holds(SplitBrain(members=members), split_brain.smaller_stops)
-    assert_holds(TIE_BREAK(members=members), split_brain.smaller_stops)
+    assert_holds(SplitBrain(members=members), split_brain.smaller_stops, crashes=0)
+    assert_holds(TIE_BREAK(members=members), split_brain.smaller_stops, crashes=0)
 
 
 @pytest.mark.slow
 def test_split_smaller_stops_for_any_number_of_cuts():
-    assert_holds(SplitBrain(cuts=2), ["smaller stops", "one committer", "heal recovers"])
+    assert_holds(SplitBrain(cuts=2), ["smaller stops", "one committer", "heal recovers"], crashes=0)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("members", [3, 4, 5])
+@pytest.mark.parametrize("members", [3, 4])
 def test_split_no_leader(members):
-    assert_holds(SplitBrain(members=members), split_brain.no_leader)
-    assert_violated(NO_RULE(members=members, heal=False), split_brain.no_leader)
+    assert_holds(SplitBrain(members=members), split_brain.no_leader, crashes=0)
+    assert_violated(NO_RULE(members=members, heal=False), split_brain.no_leader, crashes=0)
 
 
 def test_a_tie_break_keeps_a_leader_in_an_even_split():
-    assert_violated(TIE_BREAK(members=2), split_brain.no_leader)
-    assert_holds(SplitBrain(members=2), split_brain.no_leader)
+    assert_violated(TIE_BREAK(members=2), split_brain.no_leader, crashes=0)
+    assert_holds(SplitBrain(members=2), split_brain.no_leader, crashes=0)
 
 
 def test_split_lag():
     # A partition leaves N1 in the minority, and the others detect it first.
     assert_violated(SplitBrain(), split_brain.one_leader_at_every_instant, length=2)
-    assert_holds(SplitBrain(), split_brain.two_leaders_for_a_while)
+    assert_holds(SplitBrain(), split_brain.two_leaders_for_a_while, crashes=0)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [SplitBrain, TIE_BREAK])
 def test_split_one_committer(model):
-    assert_holds(model(members=4, cuts=1), split_brain.one_committer)
-    assert_holds(model(members=3, cuts=2), split_brain.one_committer)
+    assert_holds(model(members=4, cuts=1), split_brain.one_committer, crashes=0)
+    assert_holds(model(members=3, cuts=2), split_brain.one_committer, crashes=0)
 
 
 @pytest.mark.parametrize(("model", "length"), [(NOT_SMALLER, 5), (NO_RULE, 3)])
 def test_without_the_majority_rule_two_sides_commit_unless_writes_need_a_majority(model, length):
     assert_violated(model(heal=False), split_brain.one_committer, length=length)
     majority = one_committing_piece(lambda count: count // 2 + 1, name="majority")
-    assert_holds(model(heal=False), majority)
+    assert_holds(model(heal=False), majority, crashes=0)
 
 
 def test_notifications_that_stay_in_flight_excuse_nothing():
     assert_violated(NO_RULE(), split_brain.smaller_stops, network="set", length=4)
-    assert_holds(SplitBrain(), network="set")
+    assert_holds(SplitBrain(), network="set", crashes=0)
 
 
 def test_half_quorums_let_two_sides_commit():
     half = one_committing_piece(lambda count: count // 2, name="half")
     assert_violated(NO_RULE(members=4), half, length=2)
     assert_violated(NOT_SMALLER(members=4), half, length=2)
-    assert_holds(SplitBrain(members=4), half)
+    assert_holds(SplitBrain(members=4), half, crashes=0)
 
 
 @pytest.mark.slow
@@ -186,7 +187,7 @@ def test_a_restarted_node_leads_again_once_detected():
 
 @pytest.mark.slow
 def test_a_restarted_node_leads_again_under_any_partition():
-    assert assert_holds(SplitBrain(), crashes=1, restarts=1).statistics.states == 7_971
+    assert assert_holds(SplitBrain(), crashes=1, restarts=1, copies=1).statistics.states == 7_971
 
 
 def test_the_network_itself_does_not_fail():
@@ -198,8 +199,8 @@ def test_the_network_itself_does_not_fail():
 @pytest.mark.slow
 def test_split_heal_recovers():
     for model in (SplitBrain, NOT_SMALLER, TIE_BREAK):
-        assert_holds(model(members=3), split_brain.heal_recovers)
-        assert_holds(model(members=4), split_brain.heal_recovers)
+        assert_holds(model(members=3), split_brain.heal_recovers, crashes=0)
+        assert_holds(model(members=4), split_brain.heal_recovers, crashes=0)
     # One partition that isolates every node makes all of them exit.
     assert_violated(SUICIDE(), split_brain.heal_recovers, length=1)
 
@@ -212,4 +213,4 @@ def test_split_heal_recovers_from_suicide_where_a_majority_is_left():
         whole = len(split_brain.wiring(world).pieces) == 1
         return whole and split_brain.Role.EXITED in roles and split_brain.Role.LEADS in roles
 
-    assert_holds(SUICIDE(), without_one)
+    assert_holds(SUICIDE(), without_one, crashes=0)

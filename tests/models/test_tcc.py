@@ -10,8 +10,13 @@ from everyway.testing import assert_holds, assert_violated
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "faults",
-    [{}, {"crashes": 1, "restarts": 1}, {"losses": 2}, {"partitions": 1}, {"timeouts": "late"}],
-    ids=["none", "crash", "losses", "partition", "late timeouts"],
+    [
+        {"crashes": 1, "restarts": 1},
+        {"losses": 2},
+        {"partitions": 1},
+        {"crashes": 0, "timeouts": "late"},
+    ],
+    ids=["crash", "losses", "partition", "late timeouts"],
 )
 def test_every_promise_holds_whatever_fails(faults):
     assert_holds(Tcc(), **faults)
@@ -32,4 +37,4 @@ def test_a_variant_fails(variant, prop, length):
 
 @pytest.mark.parametrize("variant", ["not-idempotent", "expiring"])
 def test_late_timeouts_hide_the_bugs_of_repeats_and_expiry(variant):
-    assert_holds(Tcc.variants()[variant](), timeouts="late")
+    assert_holds(Tcc.variants()[variant](), timeouts="late", crashes=0)

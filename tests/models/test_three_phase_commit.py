@@ -6,6 +6,7 @@ are therefore a little shorter than in models where only participants decide and
 
 import pytest
 from explored import after, outcome, shortest, states, system, verdict
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Outcome, always, at_most, check, possible, timeout
 from everyway.invariants.atomic_commit import (
@@ -66,13 +67,6 @@ def participants_agree(world):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("count", "crashes"), [(1, 2), (2, 3), (3, 1)])
-def test_3pc_nonblocking(count, crashes):
-    """Survivors always reach the same decision, under any crashes. A budget includes every smaller one."""
-    assert_holds(ThreePhaseCommit(count), ALL, crashes=crashes)
-
-
-@pytest.mark.slow
 def test_3pc_nonblocking_means_that_the_survivors_took_over():
     """The termination protocol is used, and can reach both decisions."""
     for decision in Decision:
@@ -82,10 +76,11 @@ def test_3pc_nonblocking_means_that_the_survivors_took_over():
             return not world.is_up("C") and [n.decision for n in participants(world)] == [decision] * 2
 
         assert outcome(ThreePhaseCommit(2), survivors_decided, **COORDINATOR_CRASHES) is HOLDS
+    crashing = system(ThreePhaseCommit(2), **COORDINATOR_CRASHES)
     text = {
         str(action)
         for world in states(ThreePhaseCommit(2), **COORDINATOR_CRASHES)
-        for action, _ in system(ThreePhaseCommit(2), **COORDINATOR_CRASHES).steps(world)
+        for action, _ in crashing.steps(world)
     }
     assert {
         "P1 times out: take over",
@@ -111,11 +106,11 @@ def no_abort_while_one_is_ready(world):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("count", "crashes"), [(2, 2), (3, 1)])
-def test_3pc_nonblocking_rule(count, crashes):
-    """A survivor's own phase rules out one of the two decisions."""
+@pytest.mark.parametrize(("count", "crashes"), [(1, 2), (2, 3), (3, 1)])
+def test_3pc_nonblocking_and_its_rule(count, crashes):
+    """Survivors always reach the same decision, because a survivor's own phase rules out one of the two."""
     rules = [no_commit_while_one_is_uncertain, no_abort_while_one_is_ready]
-    assert_holds(ThreePhaseCommit(count), rules, crashes=crashes)
+    assert_holds(ThreePhaseCommit(count), [*ALL, *rules], crashes=crashes)
 
 
 def test_3pc_survivors_finish_a_broadcast_cut_short():
@@ -156,15 +151,17 @@ def test_3pc_asks_again_after_a_lost_inquiry():
     assert_holds(ThreePhaseCommit(2), [non_blocking, recovery], crashes=1, restarts=1, losses=2)
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("participants", "faults"),
-    [(2, {"losses": 1, "crashes": 1, "restarts": 1}), (3, {"crashes": 2, "restarts": 2})],
+    ("participants", "options"),
+    [
+        pytest.param(2, {"losses": 1, "crashes": 1, "restarts": 1}, marks=CAMPAIGN),
+        (3, {"crashes": 2, "restarts": 2, "copies": 1}),
+    ],
     ids=str,
 )
-def test_asking_again_after_a_restart_keeps_agreement(participants, faults):
-    assert_holds(ThreePhaseCommit(participants), agreement, **faults)
+def test_asking_again_after_a_restart_keeps_agreement(participants, options):
+    assert_holds(ThreePhaseCommit(participants), agreement, **options)
 
 
 class AwaitingCoordinator(three_phase_commit.Coordinator):
@@ -189,7 +186,7 @@ class AwaitingRetries(ThreePhaseCommit):
 @pytest.mark.campaign
 @pytest.mark.slow
 def test_retries_that_name_whom_they_await_keep_agreement():
-    assert_holds(AwaitingRetries(3), agreement, crashes=2, restarts=2)
+    assert_holds(AwaitingRetries(3), agreement, crashes=2, restarts=2, copies=1)
 
 
 @pytest.mark.slow
@@ -276,10 +273,10 @@ def test_3pc_nonblocking_as_noted():
 # Failure-free.
 
 
-def concurrency_sets(protocol):
+def concurrency_sets(worlds):
     """Return, for each phase of a participant, the phases in which other participants can be meanwhile."""
     found = {}
-    for world in states(protocol, timeouts="never"):
+    for world in worlds:
         for node in participants(world):
             others = {other.phase for other in participants(world) if other is not node}
             found.setdefault(node.phase, set()).update(others)
@@ -289,7 +286,8 @@ def concurrency_sets(protocol):
 @pytest.mark.slow
 def test_3pc_fundamental():
     """Skeen's condition: no concurrency set has both decisions, and only committable phases see COMMITTED."""
-    around = concurrency_sets(ThreePhaseCommit(3))
+    worlds = states(ThreePhaseCommit(3), timeouts="never")
+    around = concurrency_sets(worlds)
     assert around[Phase.WAITING] == {Phase.INITIAL, Phase.WAITING, Phase.PRECOMMITTED, Phase.ABORTED}
     assert around[Phase.PRECOMMITTED] == {Phase.WAITING, Phase.PRECOMMITTED, Phase.COMMITTED}
     assert around[Phase.COMMITTED] == {Phase.PRECOMMITTED, Phase.COMMITTED}
@@ -298,9 +296,7 @@ def test_3pc_fundamental():
         phase
         for phase in Phase
         if all(
-            all(n.vote is Vote.YES for n in participants(world))
-            for world in states(ThreePhaseCommit(3), timeouts="never")
-            if phase in phases(world)
+            all(n.vote is Vote.YES for n in participants(world)) for world in worlds if phase in phases(world)
         )
     }
     assert committable == {Phase.PRECOMMITTED, Phase.COMMITTED}

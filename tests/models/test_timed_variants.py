@@ -3,6 +3,7 @@
 from fractions import Fraction
 
 import pytest
+from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
 from everyway import Outcome, Timing, always_eventually, at_most, check
@@ -51,7 +52,7 @@ def test_a_raft_leader_is_deposed_once_the_next_heartbeat_is_no_earlier_than_the
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("deadline", "terms"), [("1s", 3), ("2s", 6)])
+@pytest.mark.parametrize(("deadline", "terms"), [("1s", 3), pytest.param("2s", 6, marks=CAMPAIGN)])
 def test_random_timeouts_can_split_the_vote_until_any_deadline(deadline, terms):
     promise = always_eventually(raft.some_server_leads, within=deadline)
     timing = Timing(timeouts={"stand_for_election": "150..300ms"})
@@ -69,8 +70,9 @@ def test_without_faults_the_shortest_staggered_timeout_elects_a_leader():
     assert worst_case(raft.Staggered(), "elected in time") == Fraction(150, 1000)
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.parametrize(("deadline", "outcome"), [("660ms", VIOLATED), ("661ms", HOLDS)])
+@pytest.mark.parametrize(
+    ("deadline", "outcome"), [("660ms", VIOLATED), pytest.param("661ms", HOLDS, marks=CAMPAIGN)]
+)
 def test_staggered_timeouts_elect_a_leader_in_the_third_candidacy_of_s2(deadline, outcome):
     # S1 crashes at 150 ms, having asked only S3. So S2 lacks the vote of S3 at 220 ms, ties with it at
     # 440 = 150 + 290 ms, and wins at 660 ms.

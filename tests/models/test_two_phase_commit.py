@@ -40,22 +40,19 @@ SAFE = [agreement, commit_validity, decision_stability]
 NOT_VACUOUS = [commit_is_possible, abort_is_possible]
 
 BUDGETS = [
-    {},
-    {"timeouts": "early"},
-    {"crashes": 1},
-    {"crashes": 1, "restarts": 1},
+    {"crashes": 0, "timeouts": "early"},
     {"crashes": 2, "restarts": 2},
-    {"losses": 1},
     {"losses": 2},
     {"duplicates": 1},
     {"partitions": 1},
     {"losses": 1, "crashes": at_most(1, "C"), "restarts": 1},
     {"timeouts": "early", "crashes": at_most(1, "C"), "restarts": 1},
 ]
+"""A budget includes every smaller one."""
 
 
 def text(bounds):
-    return ", ".join(f"{name} {value}" for name, value in bounds.items()) or "no faults"
+    return ", ".join(f"{name} {value}" for name, value in bounds.items())
 
 
 def participants(world):
