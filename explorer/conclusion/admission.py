@@ -24,6 +24,7 @@ from everyway.explorer.mistakes.vacuity import (
     notices,
 )
 from everyway.explorer.portfolio import PORTFOLIO
+from everyway.explorer.resolvers.unused_names import declared_unused
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language.faults import Faults
@@ -75,14 +76,12 @@ def admit(
     decision = _search(check, AuditExtent.FULL)
     findings = list(decision.audit.findings)
     if timing is None:  # what never happens under these bounds may happen under others
-        ignored = (
-            [UNMET_PREMISE] if with_more_faults is None else [UNMET_PREMISE, UNUSED_BUDGET, FAULT_NOT_TRIED]
-        )
-        unused = _never_happened(check, decision, ignored)
+        about_faults = [] if with_more_faults is None else [UNUSED_BUDGET, FAULT_NOT_TRIED]
+        unused = _never_happened(check, decision, [UNMET_PREMISE, *about_faults])
         if with_more_faults is not None:
             unused = _unrefuted(evolve(check, system=with_more_faults), unused)
         findings += unused
-        if promise.when is not None:
+        if promise.when is not None and promise.name not in declared_unused(system):
             findings += _unmet_premise(check, promise)
     probe = evolve(check, limits=evolve(limits, max_states=MAX_PROBE_STATES))
     asked = evolve(check, properties=[promise, *others])
