@@ -4,6 +4,7 @@ import ast
 
 import pytest
 from attrs import frozen
+from testkit.transfer import Transfer
 
 import everyway
 from everyway import check
@@ -24,8 +25,9 @@ def test_a_report_and_its_verdict_are_true_only_if_they_hold(options, is_true):
 
 
 def test_a_frontier_and_its_standing_are_false_after_a_bug():
-    found = everyway.climb("3pc", "agreement", variant="textbook", workers=1, max_work=1)
-    assert (found.outcome.value, bool(found), bool(found["agreement"])) == ("violated", False, False)
+    found = everyway.climb(Transfer(), quick=True, stop_at_bug=True, workers=1)
+    standing = found["no money from nowhere"]
+    assert (found.outcome.value, bool(found), bool(standing)) == ("violated", False, False)
 
 
 def test_random_walks_are_never_true():

@@ -8,6 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 from attrs import frozen
+from testkit.random_cases import campaign_except
 from typer.testing import CliRunner
 
 import everyway as ew
@@ -126,6 +127,7 @@ def early_probe(monkeypatch):
 def early_end(monkeypatch):
     monkeypatch.setattr(importlib.import_module("everyway.api.check"), "MAX_WORK_WITH_ALL_VIOLATED", 0.01)
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_WORK", 0)
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_INCREASES", 100)
 
 
 @pytest.fixture
@@ -190,7 +192,7 @@ def test_a_pass_within_the_bound_is_only_logged(caplog):
 
 @pytest.mark.slow
 def test_a_stall_that_ends_is_printed_and_a_finite_model_still_passes(early_end, little_patience, caplog):
-    assert assert_holds(Retry(second_chance=900), losses=1).is_complete
+    assert assert_holds(Retry(second_chance=300), losses=1).is_complete
     announcement, note = caplog.messages
     assert announcement.startswith("finishes: no progress while")
     assert "The network loses" in note
@@ -200,9 +202,9 @@ def test_a_stall_that_ends_is_printed_and_a_finite_model_still_passes(early_end,
 @pytest.mark.slow
 def test_a_finite_model_with_a_violation_keeps_its_verdicts_and_counts(monkeypatch):
     promises = [counts_up, ew.never(lambda world: world["client"].attempt == 3, name="third")]
-    tried = ew.check(Retry(most=900), promises, losses=1)
+    tried = ew.check(Retry(most=300), promises, losses=1)
     monkeypatch.setattr("everyway.explorer.growth.probe.PROBE_AFTER_WORK", ())
-    plain = ew.check(Retry(most=900), promises, losses=1)
+    plain = ew.check(Retry(most=300), promises, losses=1)
     assert (tried.verdicts, tried.statistics.states) == (plain.verdicts, plain.statistics.states)
 
 
@@ -216,7 +218,7 @@ def test_a_raised_limit_on_states_searches_on_after_a_lasting_stall(
     monkeypatch.setattr(
         "everyway.explorer.safeguards.stalls.persistence.follow_stall", lambda *_: CounterRun.LASTS
     )
-    assertion(Retry(second_chance=900), losses=1, max_states="100M")
+    assertion(Retry(second_chance=300), losses=1, max_states="100M")
     assert "The run above stalls within a small bound." in caplog.text
 
 
@@ -239,8 +241,7 @@ def test_a_stall_counts_as_a_violation_only_on_request():
 
 
 @pytest.mark.parametrize("limit", [{}, {"max_states": "100M"}], ids=str)
-def test_an_expected_stall_need_not_outlast_a_large_number(early_end, monkeypatch, caplog, limit):
-    monkeypatch.setattr("everyway.explorer.safeguards.stalls.persistence.MIN_INCREASES", 100)
+def test_an_expected_stall_need_not_outlast_a_large_number(early_end, caplog, limit):
     report = assert_violated(Retry(most=-3_600_000), "finishes", losses=1, accept_stall=True, **limit)
     assert "may never end" not in caplog.text
     expected = "raise --max-states" if limit else "give a limit such as --max-states 100M"
@@ -277,9 +278,10 @@ def test_a_wrong_use_of_accept_stall_is_refused(options):
         assert_violated(Retry(), **options)
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.slow
-@pytest.mark.parametrize("options", [[], ["--bound=client.attempt=3"], ["--max-work=1", "--on=1"]], ids=str)
+@pytest.mark.parametrize(
+    "options", campaign_except([[], ["--bound=client.attempt=3"], ["--max-work=1", "--on=1"]], []), ids=str
+)
 def test_the_written_test_of_a_stall_fails_on_the_draft_and_passes_on_its_repair(
     early_end, tmp_path, options
 ):

@@ -141,16 +141,16 @@ def test_its_counterexample_has_times_and_the_default_parameters(model):
 
 
 def test_the_assertions_keep_to_the_bounds():
-    assert_holds(Patient())
+    assert_holds(Patient(), crashes=0)
     assert_survives(Patient(), duplicates=1)
     assert_kept(Patient(), "loyal", ["follower times out: rebel"])
     with pytest.raises(CounterexampleFound, match="timeout of follower 15 ms"):
-        assert_holds(Hasty())
+        assert_holds(Hasty(), crashes=0)
 
 
 @pytest.mark.slow
 def test_each_side_of_a_comparison_has_its_own_bounds():
-    differences = compare(Patient(), Hasty(), within=60, workers=1).differences
+    differences = compare(Patient(), Hasty(), within=math.inf, max_work=0.3, workers=1).differences
     assert [(found.breaker, found.broken.combination.describe()) for found in differences] == [
         (1, "no faults")
     ]

@@ -3,9 +3,10 @@
 import random
 
 import pytest
-from testkit.automata import RAISE, REPLY, Automata, Automaton, automata, in_phase
+from testkit.automata import RAISE, REPLY, Automata, X, Y, Z, automata, awaiting, in_phase
+from testkit.one_search import one_search
 
-from everyway import Limits, Outcome, UsageError, check, eventually, every_step, never, possible, recoverable
+from everyway import Limits, Outcome, UsageError, eventually, every_step, never, possible, recoverable
 from everyway.explorer.engines.tables import quiescence
 from everyway.explorer.safeguards.audit import Audit
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds
@@ -57,9 +58,14 @@ def test_a_retry_beside_its_original_is_tried():
     )
 
 
+class OnlyChoices(Automata):
+    may_be_unused = (X, Y, Z, "receive", "optional", "expire", "recover", "notice")
+
+
 def test_the_report_claims_nothing_about_longer_runs():
     assert assert_holds(automata(CHAIN), NEVER_FOUR, up_to_depth=0).outcome is Outcome.UNKNOWN
-    assert assert_holds(automata(CHAIN[:2]), NEVER_FOUR, up_to_depth="1k").outcome is Outcome.HOLDS
+    short = automata(CHAIN[:2], protocol=OnlyChoices)
+    assert assert_holds(short, NEVER_FOUR, up_to_depth="1k").outcome is Outcome.HOLDS
 
 
 @pytest.mark.parametrize("limits", [{"up_to_depth": 3, "max_states": 2}, {"max_depth": 3}])
@@ -84,7 +90,7 @@ def test_what_needs_more_steps_gets_a_notice():
 
 WAYS = {"rest": "_comes_to_rest", "early": "DepthBound._holds_with_early_timeouts", "whole": "_at_any_depth"}
 PATIENT = never(in_phase("B", 1), name="patient")
-TIMER = [(0, "timeout", 1)]
+TIMER = awaiting("A", (0, "timeout", 1))
 
 
 def settle_only_by(monkeypatch, *ways):
@@ -107,6 +113,11 @@ def test_a_design_that_needs_late_timeouts_passes(monkeypatch, way):
     assert_first_fails_at(6, automata(CHAIN, TIMER), PATIENT)
 
 
+def test_a_timeout_before_a_choice_that_it_does_not_await_counts_within_the_depth():
+    with pytest.raises(CounterexampleFound, match="violated in 1 step"):
+        assert_holds(automata(CHAIN, TIMER.transitions), PATIENT, up_to_depth=2)
+
+
 def test_a_timeout_in_a_livelock_across_the_limit_is_found_or_fails_the_assertion(monkeypatch):
     system = automata([*CHAIN, (5, "choice", 0)], TIMER)
     with pytest.raises(CounterexampleFound, match="violated in 1 step"):
@@ -127,6 +138,8 @@ def test_an_error_beyond_the_depth_rules_out_no_timeout(monkeypatch):
         "everyway.explorer.decide.audited_search.audit",
         lambda system, search, verdicts, *_, **__: Audit(verdicts),
     )  # its look-ahead would raise the error
+    # So would the sample that looks for slow choices. The timer awaits the only choice, so there are none.
+    monkeypatch.setattr("everyway.explorer.conclusion.slow_choices.required_choices", lambda _: frozenset())
     with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
         assert_holds(system, PATIENT, up_to_depth=2)
 
@@ -140,7 +153,7 @@ def test_a_search_of_all_states_that_does_not_finish_rules_out_no_timeout(monkey
 def test_a_retry_cycle_across_the_limit_is_no_rest(monkeypatch):
     settle_only_by(monkeypatch, "rest")
     retries = tuple((phase, "timeout", (phase + 1) % 6) for phase in range(6))
-    system = Automata((Automaton(retries), Automaton(tuple(TIMER), awaited=("A",))))
+    system = automata(retries, TIMER)
     with pytest.raises(CounterexampleFound):
         assert_holds(system, PATIENT, up_to_depth=2)
 
@@ -151,14 +164,17 @@ def random_automata(seed):
     kinds = rng.choice([["choice"], ["timeout"], ["choice", "timeout"]])
     steps = [(phase, rng.choice(kinds), phase + 1) for phase in range(4)]
     steps += [(rng.randint(3, 4), rng.choice(kinds), rng.randrange(3)) for _ in range(rng.randrange(3))]
-    return Automata((Automaton(tuple(steps)), Automaton(tuple(TIMER), awaited=rng.choice([(), ("A",)]))))
+    # A timer may fire before any choice that it does not await, so it would fail in the first step.
+    awaited = "A" if "choice" in kinds else rng.choice(["", "A"])
+    return automata(steps, awaiting(awaited, *TIMER.transitions))
 
 
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("seed", range(20))
 def test_a_pass_without_the_look_ahead_agrees_with_the_reference_engine(monkeypatch, seed):
     settle_only_by(monkeypatch, *WAYS)
     system = random_automata(seed)
-    shortest = check(system, PATIENT, engine="reference")["patient"].length
+    shortest = one_search(system, PATIENT, engine="reference")["patient"].length
     assert_holds(system, PATIENT, up_to_depth=shortest - 1)
     with pytest.raises(CounterexampleFound, match=f"violated in {shortest} step"):
         assert_holds(system, PATIENT, up_to_depth=shortest)
@@ -186,7 +202,7 @@ def test_one_block_that_comes_to_rest_does_not_excuse_another(monkeypatch):
     monkeypatch.setattr(quiescence, "BLOCK_SIZE", 1)
     monkeypatch.setattr("everyway.explorer.engines.tables.search.MAX_STATES_BEYOND_DEPTH", 0)
     circle = [(0, "choice", 6), (6, "choice", 7), (7, "choice", 8), (8, "choice", 6)]
-    assert quiescence.comes_to_rest(check(automata(CHAIN, TIMER), PATIENT, max_depth=2).search)
+    assert quiescence.comes_to_rest(one_search(automata(CHAIN, TIMER), PATIENT, max_depth=2).search)
     assert not quiescence.comes_to_rest(
-        check(automata([*CHAIN, *circle], TIMER), PATIENT, max_depth=2).search
+        one_search(automata([*CHAIN, *circle], TIMER), PATIENT, max_depth=2).search
     )

@@ -96,6 +96,10 @@ def test_only_a_raised_limit_on_states_asks_for_the_whole_space(little_work, max
     assert ew.check(Tower(300), ew.always(runs), max_states=max_states).stopped_by == stopped_by
 
 
+def test_a_small_check_with_a_violation_keeps_its_count():
+    assert ew.check(Tower(100), ew.always(runs)).statistics.states == 102
+
+
 def test_an_implicit_promise_is_named_as_undecided(little_work, monkeypatch):
     implicit = ew.always(lambda world: world["clock"].time >= 0, name="no error")
     monkeypatch.setattr(Clock, "_implicit_promises", lambda self: [implicit])
@@ -105,5 +109,6 @@ def test_an_implicit_promise_is_named_as_undecided(little_work, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_a_check_of_ordinary_size_keeps_its_count():
     assert ew.check(Tower(20_000), ew.always(runs)).statistics.states == 20_002

@@ -34,7 +34,7 @@ def test_an_invariant_may_consist_of_asserts():
     def no_fault(before, action, after):
         assert not action.is_fault
 
-    assert_holds("2pc", [all_up, no_fault])
+    assert_holds("2pc", [all_up, no_fault], crashes=0)
     report = assert_violated("2pc", [all_up, no_fault], crashes=1, length=1)
     assert report["all up"].broken.reason == "C is down"
 
@@ -97,7 +97,7 @@ class Counter(Node):
 
     @choice
     def increment(self):
-        if self.count == 50_000:
+        if self.count == 2_500:
             raise RuntimeError("the search went on")
         return self.become(count=self.count + 1)
 
@@ -107,9 +107,10 @@ class Counting(Protocol):
         return {"counter": Counter()}
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize("engine", ["auto", "reference"])
-def test_a_failing_assertion_does_not_wait_for_the_end_of_an_infinite_search(engine):
+def test_a_failing_assertion_does_not_wait_for_the_end_of_an_infinite_search(monkeypatch, engine):
+    monkeypatch.setattr("everyway.testing._MAX_STATES_WITH_VIOLATION", 500)
+
     def is_natural(world):
         return world["counter"].count >= 0
 

@@ -75,11 +75,19 @@ class OneJob(Protocol):
         return [can_be_done]
 
 
-def test_as_many_restarts_as_crashes_keep_a_promise_that_a_crash_breaks() -> None:
-    found = climb(OneJob(), within=math.inf, max_work=20, workers=1)
-    assert broken_by(found, "can be done") == [("1 crash", 1, True)]
-    assert {str(one) for one in found["can be done"].survived} >= {"3 crashes + 3 restarts"}
-    assert found.is_done
+def search_job(workers: int = 1, **options: Any) -> Any:
+    return climb(OneJob(), within=math.inf, max_work=20, workers=workers, **options)
+
+
+@pytest.fixture(scope="module")
+def whole() -> Any:
+    return search_job()
+
+
+def test_as_many_restarts_as_crashes_keep_a_promise_that_a_crash_breaks(whole: Any) -> None:
+    assert broken_by(whole, "can be done") == [("1 crash", 1, True)]
+    assert {str(one) for one in whole["can be done"].survived} >= {"3 crashes + 3 restarts"}
+    assert whole.is_done
 
 
 # A violation that needs a parameter below its default is not a bug.
@@ -102,7 +110,7 @@ def sends(world: Any) -> bool:
 
 @frozen
 class Trying(Protocol):
-    tries: int = parameter(1, at_least=0)
+    tries: int = parameter(1, at_least=0, no_more_than=2)
 
     def nodes(self) -> dict[str, Node]:
         return {"S": Sender(tries=self.tries)}
@@ -191,22 +199,18 @@ def test_invalid_arguments_are_refused() -> None:
 
 
 @pytest.mark.slow
-def test_the_result_does_not_depend_on_the_number_of_processes() -> None:
-    answers = [as_json(climb(OneJob(), within=60, workers=number)) for number in (1, 2, 4)]
-    assert answers[0]["is_done"]
-    assert all(answer | {"seconds": 0} == answers[0] | {"seconds": 0} for answer in answers)
+def test_the_result_does_not_depend_on_the_number_of_processes(whole: Any) -> None:
+    for workers in (2, 4):
+        assert as_json(search_job(workers)) | {"seconds": 0} == as_json(whole) | {"seconds": 0}
 
 
-def test_a_resumed_search_ends_like_an_uninterrupted_one(tmp_path: Path) -> None:
-    whole = as_json(climb(OneJob(), within=60, workers=1))
-    stopped = climb(
-        OneJob(), within=60, workers=1, checkpoints=tmp_path / "kept", on_progress=stop_after(9, 10**9)
-    )
+def test_a_resumed_search_ends_like_an_uninterrupted_one(whole: Any, tmp_path: Path) -> None:
+    stopped = search_job(checkpoints=tmp_path / "kept", on_progress=stop_after(9, 10**9))
     assert (stopped.checks, stopped.is_interrupted) == (9, True)
     with open(tmp_path / "kept" / "climb.jsonl", "a") as file:
         file.write('["(1, 0')  # truncated by a kill
-    done = climb(OneJob(), within=60, workers=1, checkpoints=tmp_path / "kept", resumes=True)
-    assert as_json(done) | {"seconds": 0} == whole | {"seconds": 0}
+    done = search_job(checkpoints=tmp_path / "kept", resumes=True)
+    assert as_json(done) | {"seconds": 0} == as_json(whole) | {"seconds": 0}
 
 
 def test_a_folder_belongs_to_one_search(tmp_path: Path) -> None:

@@ -30,4 +30,6 @@ def test_one_violation_is_enough(promises):
 
 def test_each_promise_of_the_callers_own_list_must_be_violated():
     with pytest.raises(AssertionError, match="was expected to be violated"):
+        assert_violated(Election, list(without_terms), crashes=0)
+    with pytest.raises(AssertionError, match="a violation was expected in election, but\n  can elect holds"):
         assert_violated(Election, list(without_terms))

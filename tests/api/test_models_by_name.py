@@ -38,17 +38,16 @@ def test_a_wrong_keyword_gets_advice(subject, options, message):
         check(subject, **options)
 
 
-@pytest.mark.parametrize("count", [1, "1"])
 @pytest.mark.parametrize(
     ("function", "options"),
     [(check, {}), (assert_holds, {}), (simulate, {"walks": 2}), (climb, {"max_work": 0.01, "workers": 1})],
 )
-def test_a_number_of_timeouts_means_early_timeouts_as_on_the_command_line(function, options, count):
-    counted, premature = (
+def test_a_number_of_timeouts_means_early_timeouts_as_on_the_command_line(function, options):
+    counted, as_text, premature = (
         function("2pc", "agreement", participants=1, **given, **options).check.system
-        for given in ({"timeouts": count}, {"premature": 1})
+        for given in ({"timeouts": 1}, {"timeouts": "1"}, {"premature": 1})
     )
-    assert counted.conditions == premature.conditions
+    assert counted.conditions == as_text.conditions == premature.conditions
 
 
 def test_a_module_is_violated_if_one_of_its_promises_is():

@@ -1,6 +1,7 @@
 """After a timed violation, further checks look for one duration whose change makes the promise hold."""
 
 import runpy
+from copy import copy
 from fractions import Fraction
 from pathlib import Path
 from unittest import mock
@@ -14,16 +15,15 @@ from testkit.racing_designs import (
     LEASE,
     PAYMENT,
     Backup,
-    Holder,
     Primary,
     Request,
-    Store,
     charged_once,
     is_done,
     model_of,
     stale_lease,
     two_lead,
 )
+from testkit.random_cases import CAMPAIGN, campaign_except
 
 from everyway import (
     EverywayError,
@@ -46,7 +46,7 @@ from everyway import (
 )
 from everyway.answer import remedies
 from everyway.answer.answer import answer_of
-from everyway.answer.case import case_in
+from everyway.answer.case import Case
 from everyway.models import raft
 from everyway.reports.check_json import as_json
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives, assert_violated
@@ -57,13 +57,30 @@ def remedied(model, promise, **options):
     return report.trace_with_remedies(report.verdicts[0])
 
 
-def test_the_race_counts_the_timer_that_the_run_does_not_reach():
-    trace = remedied(LEASE, stale_lease, partitions=1)
+@pytest.fixture(scope="module")
+def lease_report():
+    return check(LEASE, stale_lease, partitions=1, deadlock=False)
+
+
+@pytest.fixture(scope="module")
+def replayed_case(lease_report):
+    case = Case(lease_report, lease_report.verdicts[0])
+    case.run()
+    return case
+
+
+def remedied_again(case, **options):
+    """Search for remedies in a copy of a case, which caches those of its first search."""
+    return copy(case).remedied(**options)
+
+
+def test_the_race_counts_the_timer_that_the_run_does_not_reach(lease_report):
+    trace = lease_report.trace_with_remedies(lease_report.verdicts[0])
     assert trace.advice == (
         "Holds with expire from 14 to 28 s (now 10 s).",
         "expire must outlast 3 × renew (4 s) + count_failure (1 s).",
     )
-    values = as_json(check(LEASE, stale_lease, partitions=1, deadlock=False))["verdicts"][0]["trace"]
+    values = as_json(lease_report)["verdicts"][0]["trace"]
     assert values["race"] == trace.advice[1]
     assert values["remedies"] == [
         {
@@ -81,13 +98,6 @@ def test_drift_moves_the_border():
     assert trace.advice[0] == "Holds with expire from 15 to 30 s (now 10 s)."
 
 
-def test_lost_heartbeats_need_a_longer_deadline():
-    assert remedied(HEARTBEAT, two_lead, losses=4).advice == (
-        "Holds with take_over from 5.1 to 10.2 s (now 5 s).",
-        "take_over must outlast 5 × beat (1 s).",
-    )
-
-
 @frozen
 class Housekeeper(Node):
     is_tidy: bool = durable(False)
@@ -98,11 +108,12 @@ class Housekeeper(Node):
             return self.become(is_tidy=True)
 
 
-@pytest.mark.slow
-def test_an_unrelated_timer_is_not_named():
-    trace = remedied(model_of(A=Holder(), store=Store(), H=Housekeeper()), stale_lease, partitions=1)
-    assert "tidy" not in " ".join(trace.advice)
-    assert trace.remedies[0].text == "Holds with expire from 14 to 28 s (now 10 s)."
+def test_lost_heartbeats_need_a_longer_deadline_and_an_unrelated_timer_is_not_named():
+    trace = remedied(model_of(A=Primary(), B=Backup(), H=Housekeeper()), two_lead, losses=4)
+    assert trace.advice == (
+        "Holds with take_over from 5.1 to 10.2 s (now 5 s).",
+        "take_over must outlast 5 × beat (1 s).",
+    )
 
 
 def test_no_timeout_outlasts_an_unlimited_outage():
@@ -160,14 +171,14 @@ def test_a_flaw_in_the_logic_gets_a_fact_and_no_advice():
     [{"MAX_STEPS": 3}, {"REMEDY_WORK": 0}, {"is_interrupted": lambda: True}],
     ids=["long", "no work", "Ctrl-C"],
 )
-def test_nothing_is_advised_without_a_check(limit):
+def test_nothing_is_advised_without_a_check(replayed_case, limit):
     with mock.patch.multiple(remedies, **limit):
-        assert remedied(LEASE, stale_lease, partitions=1).remedies == ()
+        assert remedied_again(replayed_case).remedies == ()
 
 
 def test_only_a_failed_assertion_pays_for_the_remedy():
     with mock.patch.object(remedies, "with_remedies", side_effect=AssertionError):
-        report = assert_violated(LEASE, stale_lease, partitions=1)
+        report = assert_violated(HEARTBEAT, two_lead, losses=4)
         assert report.trace(report.verdicts[0]).advice == ()
     for assertion in (assert_holds, assert_survives):
         with pytest.raises(CounterexampleFound) as failure:
@@ -178,14 +189,17 @@ def test_only_a_failed_assertion_pays_for_the_remedy():
 @pytest.mark.parametrize(
     ("work", "is_enough"), [(0.05, False), (0.15, False), (remedies.QUICK_REMEDY_WORK, True)]
 )
-def test_after_a_quick_search_the_remedy_is_the_usual_one_or_is_left_open(work, is_enough, monkeypatch):
+def test_after_a_quick_search_the_remedy_is_the_usual_one_or_is_left_open(
+    replayed_case, work, is_enough, monkeypatch
+):
     monkeypatch.setattr(remedies, "QUICK_REMEDY_WORK", work)
-    report = check(LEASE, stale_lease, partitions=1, deadlock=False)
-    trace = case_in(report, report.verdicts[0]).remedied(is_quick=True)
+    trace = remedied_again(replayed_case, is_quick=True)
     expected = ["Holds with expire from 14 to 28 s (now 10 s)."] if is_enough else []
     assert ([one.text for one in trace.remedies], trace.has_untried_remedies) == (expected, not is_enough)
 
 
+@pytest.mark.slow
+@pytest.mark.campaign
 def test_a_pass_draws_the_run_that_takes_longest():
     report = check(raft.Staggered(), "elected-in-time", crashes=1)
     trace = answer_of(report).for_pictures().pictured_run()
@@ -306,7 +320,7 @@ class Failover(Protocol):
 @pytest.mark.parametrize(
     ("deadline", "text"),
     [
-        ("60s", "Holds with take_over from 5.1 to 10.2 s (now 5 s)."),
+        pytest.param("60s", "Holds with take_over from 5.1 to 10.2 s (now 5 s).", marks=CAMPAIGN),
         ("8s", "Holds with take_over from 5.1 to 7.9 s (now 5 s)."),
         ("5.15s", "Holds with take_over of exactly 5.1 s (now 5 s)."),
     ],
@@ -348,23 +362,24 @@ def test_a_message_gets_no_new_delay_after_a_heal():
 
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("search", ["decide_unaudited", "conclude_further"])
-def test_an_internal_error_is_not_taken_for_a_lack_of_remedies(search):
+def test_an_internal_error_is_not_taken_for_a_lack_of_remedies(replayed_case, search):
     with (
         mock.patch.object(remedies, search, side_effect=EverywayError("a bug")),
         pytest.raises(EverywayError),
     ):
-        remedied(LEASE, stale_lease, partitions=1)
+        remedied_again(replayed_case)
     with mock.patch.object(remedies, search, side_effect=ModelError("other durations")):
-        assert remedied(LEASE, stale_lease, partitions=1).remedies == ()
+        assert remedied_again(replayed_case).remedies == ()
 
 
-@pytest.mark.parametrize("limit", [1, 3, 8])
+@pytest.mark.parametrize("limit", campaign_except([1, 3, 8], 1, 8))
 def test_a_worst_case_is_drawn_wherever_it_was_found(limit):
     model = model_of(main=bounded.Dialer(8), peer=bounded.Server())
-    in_time = always_eventually(bounded.connected, within="120s")
+    in_time = always_eventually(bounded.connected, within="120s", name="connects")
     report = check(
         model, in_time, crashes=1, timing=Timing(lasting={"crashes": "8s"}), bound={"main.n": limit}
     )
     trace = answer_of(report).for_pictures().pictured_run()
     assert (report.verdicts[0].worst_case.seconds, trace.times[-1]) == (15, 15)
+    assert trace.property == "connects takes 15 s at worst"
     assert bounded.connected(trace.states[-1])

@@ -98,7 +98,7 @@ class Walker(ew.Node):
         if self.position < 13:
             return self.become(position=self.position + 1)
 
-    @ew.timeout
+    @ew.timeout(awaiting="id")
     def alarm(self):
         if self.position < 13:
             return self.become(alarms=self.alarms + 1)
@@ -135,7 +135,7 @@ def large(at_once, monkeypatch):
 
 
 @pytest.fixture
-def after_any_limit(monkeypatch):
+def after_any_limit(monkeypatch, without_growth_hint):
     monkeypatch.setattr(side_checks, "MIN_STATES", 0)
 
 
@@ -265,7 +265,7 @@ def test_a_run_fills_an_undecided_verdict_and_no_pass_is_taken_over(after_any_li
     assert report["first"].path[-1].state.faults_left("premature") == 5
 
 
-def test_a_low_limit_on_states_asks_for_a_short_check():
+def test_a_low_limit_on_states_asks_for_a_short_check(without_growth_hint):
     assert ew.check(TwoBugs(), premature=5, max_states=30).outcome is ew.Outcome.UNKNOWN
 
 
@@ -371,7 +371,7 @@ class Asserting(ew.Protocol):
         return [ew.always(lambda world: world["hiker"].position >= 0, name="forwards")]
 
 
-def test_a_failed_assert_in_a_handler_is_found_under_fewer_faults(monkeypatch):
+def test_a_failed_assert_in_a_handler_is_found_under_fewer_faults(monkeypatch, without_growth_hint):
     options = {"crashes": 9, "restarts": 9, "max_states": 40}
     assert ew.check(Asserting(), **options).outcome is ew.Outcome.UNKNOWN
     monkeypatch.setattr(side_checks, "MIN_STATES", 0)

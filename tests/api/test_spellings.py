@@ -1,5 +1,7 @@
 """A name that is accepted in several spellings has the same effect in each."""
 
+import math
+
 import pytest
 from attrs import frozen
 
@@ -64,6 +66,7 @@ def test_an_assumption_applies_to_its_promise(spelling):
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_a_violation_outside_an_assumption_is_no_bug():
     class Assuming(Greeting):
         assumes = assume("is_heard", losses=0, partitions=0)
@@ -79,7 +82,7 @@ def test_a_comparison_pairs_promises_that_are_spelled_differently():
         def promises(self):
             return [eventually(lambda world: world["S"].has_sent, name="Is-heard")]
 
-    comparison = compare(Careful(), Greeting(), workers=1)
+    comparison = compare(Careful(), Greeting(), within=math.inf, max_work=0.3, workers=1)
     assert {difference.promise for difference in comparison.differences} == {"is heard"}
     assert comparison.alike == ()
 
