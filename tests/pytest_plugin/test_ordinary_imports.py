@@ -20,6 +20,14 @@ def test_loaders():
 def test_only_the_modules_of_the_project_are_rewritten(tmp_path):
     for name, source in {"conftest": CONFTEST, "helper": "", "test_loaders": TEST}.items():
         (tmp_path / f"{name}.py").write_text(source)
-    command = [sys.executable, "-m", "pytest", "-q"]
+    command = [
+        sys.executable,
+        "-m",
+        "pytest",
+        "-q",
+        "--disable-plugin-autoload",
+        "-p",
+        "everyway.pytest_plugin",
+    ]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout

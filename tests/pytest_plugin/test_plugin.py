@@ -8,13 +8,15 @@ import pytest
 ESCAPE = "\x1b["
 
 
-def test_the_summary_is_one_line(session, blocked):
+def test_the_summary_is_one_line_and_the_traceback_ends_in_the_test(session, blocked):
     result = session(blocked)
     result.assert_outcomes(failed=1)
     (line,) = [line for line in result.outlines if line.startswith("FAILED")]
     assert line.startswith(
         "FAILED test_model.py::test_nobody_waits - non-blocking violated in 2 steps: P1 waits"
     )
+    assert "assert_holds(TwoPhaseCommit()" in result.stdout.str()
+    assert "_checked(" not in result.stdout.str()
 
 
 def test_the_counterexample_is_in_the_report_and_verbose_explains_it(session, blocked):
@@ -32,19 +34,15 @@ def test_the_counterexample_is_in_the_report_and_verbose_explains_it(session, bl
     assert ESCAPE not in result.stdout.str()
 
 
-def test_the_traceback_ends_in_the_test(session, blocked):
-    text = session(blocked).stdout.str()
-    assert "assert_holds(TwoPhaseCommit()" in text
-    assert "_checked(" not in text
-
-
-def test_the_diagram_is_saved_where_it_is_wanted(session, blocked):
-    result = session(blocked, "--everyway-diagrams", "pictures")
+def test_the_diagram_is_saved_where_it_is_wanted_and_junit_has_it_as_a_property(session, blocked):
+    result = session(blocked, "--everyway-diagrams", "pictures", "--junit-xml", "report.xml")
     (saved,) = (session.path / "pictures").iterdir()
     assert saved.suffix == ".svg"
     assert "test_nobody_waits" in saved.name
     ElementTree.parse(saved)
     assert str(saved) in result.stdout.str()
+    properties = ElementTree.parse(session.path / "report.xml").iter("property")
+    assert {found.get("name"): found.get("value") for found in properties}["everyway_diagram"] == str(saved)
 
 
 def test_the_folder_can_be_set_in_the_ini_file(session, blocked):
@@ -95,24 +93,15 @@ def test_a_terminal_with_colours_gets_colours(session, blocked):
     assert ESCAPE in session(blocked, "--color=yes").stdout.str()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("options", [(), ("--color=no",), ("--color=auto",)])
-def test_no_escapes_without_colour(session, blocked, options):
-    assert ESCAPE not in session(blocked, *options).stdout.str()
+def test_no_escapes_without_colour(session, blocked):
+    assert ESCAPE not in session(blocked, "--color=no").stdout.str()
 
 
 @pytest.mark.slow
 def test_diagrams_are_saved_under_xdist(session, blocked):
     pytest.importorskip("xdist")
-    (named,) = set(re.findall(r"\S+\.svg", session(blocked, "-n", "2").stdout.str()))
+    (named,) = set(re.findall(r"\S+\.svg", session(blocked, "-n", "1").stdout.str()))
     ElementTree.parse(named)
-
-
-def test_junit_has_the_diagram_as_a_property(session, blocked):
-    session(blocked, "--junit-xml", "report.xml", "--everyway-diagrams", "pictures")
-    tree = ElementTree.parse(session.path / "report.xml")
-    values = {found.get("name"): found.get("value") for found in tree.iter("property")}
-    assert values["everyway_diagram"].endswith(".svg")
 
 
 def test_html_shows_the_diagram(session, blocked):

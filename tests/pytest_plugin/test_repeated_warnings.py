@@ -1,10 +1,5 @@
 """pytest's summary lists a finding once, however many tests have warned of it."""
 
-import subprocess
-import sys
-
-import pytest
-
 TESTS = """
 import warnings
 from everyway.testing import AssumptionWarning
@@ -20,9 +15,6 @@ def test_b():
 """
 
 
-@pytest.mark.slow
-def test_only_repeated_findings_are_left_out(tmp_path):
-    (tmp_path / "test_it.py").write_text(TESTS)
-    command = [sys.executable, "-m", "pytest", "-q"]
-    output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout
+def test_only_repeated_findings_are_left_out(session):
+    output = session(TESTS, "-W", "always").stdout.str()
     assert [output.count(f"Warning: {text}") for text in ("one", "two", "foreign")] == [1, 1, 2]

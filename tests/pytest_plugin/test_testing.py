@@ -23,7 +23,7 @@ def test_all_promises_are_checked_by_default():
 
 def test_properties_are_given_by_name_or_as_objects():
     with pytest.raises(CounterexampleFound, match=r"^never initial violated"):
-        assert_holds(TwoPhaseCommit(), ["agreement", never_initial])
+        assert_holds(TwoPhaseCommit(), ["agreement", never_initial], crashes=0)
 
 
 def test_a_violation_is_reported_in_one_line_above_its_scope():
@@ -36,19 +36,21 @@ def test_a_violation_is_reported_in_one_line_above_its_scope():
     assert len(found.value.trace.steps) == 2
 
 
-def test_assert_holds_fails_on_an_unknown_verdict():
+def test_assert_holds_fails_on_an_unknown_verdict(without_growth_hint):
     with pytest.raises(CounterexampleFound, match=r"agreement is undecided: .*10 states") as found:
         assert_holds(TwoPhaseCommit(), "agreement", limits=Limits(max_states=10))
     assert found.value.trace is None
 
 
-def test_a_violation_is_reported_before_an_unknown_verdict():
+def test_a_violation_is_reported_before_an_unknown_verdict(without_growth_hint):
     with pytest.raises(CounterexampleFound, match="never initial violated"):
         assert_holds(TwoPhaseCommit(), ["agreement", never_initial], limits=Limits(max_states=10))
 
 
-def test_assert_violated_fails_on_an_unknown_verdict():
+def test_assert_violated_fails_on_an_unknown_verdict(without_growth_hint):
     with pytest.raises(AssertionError, match="agreement was expected to be violated, but it is undecided"):
+        assert_violated(TwoPhaseCommit(), "agreement", crashes=0, limits=Limits(max_states=10))
+    with pytest.raises(AssertionError, match=r"a violation was expected .*\n  agreement is undecided"):
         assert_violated(TwoPhaseCommit(), "agreement", limits=Limits(max_states=10))
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
 
-from everyway import check, climb
+from everyway import Report, check, climb
 from everyway.api.views.run_page import run_page
 from everyway.claims import claims_of
 from everyway.claims.deciding import judge
@@ -30,24 +30,40 @@ FOUND = """axe.run({resultTypes: ['violations'], iframes: false}).then(({violati
 
 
 @pytest.fixture(scope="module")
-def pages(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Path | str]]:
-    folder = tmp_path_factory.mktemp("pages")
-    report = check(ThreePhaseCommit(), partitions=1)
-    (folder / "run.html").write_text(run_page(report), encoding="utf-8")
+def report() -> Report:
+    return check(ThreePhaseCommit(), partitions=1)
+
+
+def saved(text: str, folders: pytest.TempPathFactory) -> Path:
+    path = folders.mktemp("pages") / "page.html"
+    path.write_text(text, encoding="utf-8")
+    return path
+
+
+@pytest.fixture(scope="module")
+def run(report: Report, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return saved(run_page(report), tmp_path_factory)
+
+
+@pytest.fixture(scope="module")
+def claims(tmp_path_factory: pytest.TempPathFactory) -> Path:
     judged = judge(claims_of("2pc.blocking") + claims_of("2pc.stable"), pictures=True, workers=1)
-    (folder / "claims.html").write_text(as_html(list(judged)), encoding="utf-8")
+    return saved(as_html(list(judged)), tmp_path_factory)
+
+
+@pytest.fixture(scope="module")
+def frontier(tmp_path_factory: pytest.TempPathFactory) -> Path:
     found = climb(TwoPhaseCommit(participants=1), max_work=1, workers=1)
-    (folder / "frontier.html").write_text(frontier_page(found), encoding="utf-8")
+    return saved(frontier_page(found), tmp_path_factory)
+
+
+@pytest.fixture(scope="module")
+def explore(report: Report) -> Iterator[str]:
     walker = PageBackend(report)
     server = create_server(walker)
     thread = threading.Thread(target=server.serve_forever)
     thread.start()
-    yield {
-        "run": folder / "run.html",
-        "claims": folder / "claims.html",
-        "frontier": folder / "frontier.html",
-        "explore": page_url(walker, server),
-    }
+    yield page_url(walker, server)
     server.shutdown()
     thread.join()
     server.server_close()
@@ -58,10 +74,11 @@ def pages(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Path |
 @pytest.mark.parametrize(("width", "height"), [(390, 844), (1400, 1000)])
 @pytest.mark.parametrize("name", ["run", "claims", "frontier", "explore"])
 def test_axe_finds_nothing(
-    pages: dict[str, Path | str], name: str, width: int, height: int, theme: str
+    request: pytest.FixtureRequest, name: str, width: int, height: int, theme: str
 ) -> None:
+    page = request.getfixturevalue(name)
     with Browser(width, height, theme) as browser:
-        browser.open(pages[name])
+        browser.open(page)
         browser(f"{RULES}; 0")
         assert browser(FOUND) == []
         # Check again in the middle of the run, with all collapsible parts open.

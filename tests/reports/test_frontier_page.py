@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
+from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
 from everyway import climb
@@ -51,15 +52,17 @@ def follow(browser, link):
     browser.wait_for("window.isFollowed")
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.parametrize("size", [(390, 844), (1280, 800)])
-def test_each_failing_cell_opens_a_run_to_step_through_and_export(page, size):
+@pytest.mark.parametrize(
+    ("size", "stride"),
+    [((390, 844), 5), *(pytest.param(size, 1, marks=CAMPAIGN) for size in [(390, 844), (1280, 800)])],
+)
+def test_each_failing_cell_opens_a_run_to_step_through_and_export(page, size, stride):
     with Browser(*size) as browser:
         browser.open(page)
         assert "red: a bug · purple: a known limit" in browser.text(".frontier")
         cells = browser(FAILING_CELLS)
         assert len(cells) > 5
-        for cell, promise, fault in cells:
+        for cell, promise, fault in cells[::stride]:
             browser(f"document.getElementById('{cell}').scrollIntoView({{inline: 'end'}})")
             follow(browser, f"#{cell} a")
             assert browser.is_in_view("#head h1")

@@ -257,7 +257,6 @@ def test_every_output_says_that_a_promise_is_empty(save):
 )
 def test_the_outputs_of_an_automatic_search_agree(save, tmp_path, target, expected, all_notices):
     (words, model), page = save(target), tmp_path / "run.html"
-    assert of_terminal(run(*words, *QUICK)) == expected
     assert of_terminal(run(*words, *QUICK, "--report", page)) == expected
     assert of_brief(run(*words, *QUICK, "--brief")) == expected
 

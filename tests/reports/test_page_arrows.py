@@ -7,6 +7,7 @@ from designs.design import DESIGNS
 from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
 from testkit.function_designs import Backfill
 from testkit.racing_code import Counting
+from testkit.random_cases import campaign_except
 from testkit.shop import Store
 
 from everyway import check
@@ -93,19 +94,18 @@ def test_the_arrows_of_a_design(name, browser, tmp_path):
     assert_same_arrows(browser, report, tmp_path / "run.html")
 
 
-@pytest.mark.sampled(1)
-@pytest.mark.parametrize(
-    ("model", "promise", "options"),
-    [
-        (Store(), "first-is-not-refused", {"losses": 1, "crashes": 1, "restarts": 1, "partitions": 1}),
-        (Counting(), "all-are-counted", {"losses": 1, "premature": 2, "duplicates": 1}),
-        ("2pc", "non-blocking", {"crashes": 1, "losses": 1, "duplicates": 2}),
-        ("2pc", "non-blocking", {"crashes": 1, "network": "set"}),
-        ("2pc", "non-blocking", {"crashes": 1, "losses": 1, "network": "connection"}),
-    ],
-    ids=["workers", "functions", "bag", "set", "connection"],
-)
-def test_the_arrows_under_faults(model, promise, options, browser, tmp_path):
+UNDER_FAULTS = {
+    "workers": (Store(), "first-is-not-refused", {"losses": 1, "crashes": 1, "restarts": 1, "partitions": 1}),
+    "functions": (Counting(), "all-are-counted", {"losses": 1, "premature": 2, "duplicates": 1}),
+    "bag": ("2pc", "non-blocking", {"crashes": 1, "losses": 1, "duplicates": 2}),
+    "set": ("2pc", "non-blocking", {"crashes": 1, "network": "set"}),
+    "connection": ("2pc", "non-blocking", {"crashes": 1, "losses": 1, "network": "connection"}),
+}
+
+
+@pytest.mark.parametrize("name", campaign_except(UNDER_FAULTS, "bag"))
+def test_the_arrows_under_faults(name, browser, tmp_path):
+    model, promise, options = UNDER_FAULTS[name]
     report = check(model, promise, stop_when_decided=True, **options)
     assert_same_arrows(browser, report, tmp_path / "run.html")
 
