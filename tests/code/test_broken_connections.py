@@ -8,6 +8,7 @@ from contextlib import suppress
 import pytest
 from shop import Nodes, Shop, Trade, ends
 from testkit.faulty_models import counterexample
+from testkit.one_search import one_search
 
 from everyway import Faults, Kind, Outcome, System, always, check
 from everyway.api.schedules import follow, spell
@@ -283,7 +284,7 @@ def test_the_tables_have_the_states_of_the_reference(faults):
         await by_name(shop)
         await report(shop)
 
-    found = check(Trade((buy,)), always(lambda world: True, name="anything"), deadlock=False, **faults)
+    found = one_search(Trade((buy,)), deadlock=False, **faults)
     assert found.statistics.states == len(states(buy, **faults))
 
 

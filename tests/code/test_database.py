@@ -9,6 +9,7 @@ from functools import partial
 import pytest
 from attrs import frozen
 from database_cases import SqliteSql, last_result
+from testkit.one_search import one_search
 
 from everyway import ModelError, Outcome, Protocol, always, check, possible
 from everyway.code import client, pick, sqlite
@@ -94,7 +95,7 @@ def result(customer, database=partial(sqlite, Accounts, SCHEMA), query="SELECT *
     def ends(world):
         return bool(world["customer"].results)
 
-    report = check(Bank(customer, database), [ends], deadlock=False)
+    report = one_search(Bank(customer, database), [ends], deadlock=False)
     (verdict,) = report.verdicts
     end = verdict.path[-1].state
     return end["customer"].results[customer.__name__], end["db"].query(query)

@@ -7,13 +7,14 @@ from functools import partial
 
 import pytest
 from shop import Nodes, Shop, Trade
+from testkit.one_search import one_search
 
-from everyway import ModelError, always, check
+from everyway import ModelError, Outcome, always, check
 from everyway.code import client, pick, process, service, worker
 from everyway.explorer.mistakes.vacuity import Unused, notices
 
 anything = always(lambda world: True, name="anything")
-DEAD = ("function-never-ran", "function-never-ended", "function-always-raises")
+DEAD = ("dead-part", "function-never-ran", "function-never-ended", "function-always-raises")
 
 
 class Gateway(Shop):
@@ -24,8 +25,9 @@ class Gateway(Shop):
     def look(self): ...
 
 
-def dead(nodes, **faults):
-    report = check(Nodes(lambda: nodes | {"shop": service(Gateway)}), anything, deadlock=False, **faults)
+def dead(nodes, search=check, **faults):
+    """Return the notices about dead functions. ``check`` calls them dead parts unless some fault makes them live."""
+    report = search(Nodes(lambda: nodes | {"shop": service(Gateway)}), anything, deadlock=False, **faults)
     return [(one.code, one.role, one.subject) for one in notices(report.findings) if one.code in DEAD]
 
 
@@ -93,7 +95,7 @@ async def await_task(shop):
     ],
 )
 def test_a_function_is_dead_unless_it_can_return_or_is_meant_to_loop(make, function, expected):
-    assert dead({"a": make(function, shop="shop")}) == ([expected] if expected else [])
+    assert dead({"a": make(function, shop="shop")}, one_search) == ([expected] if expected else [])
 
 
 def test_a_compensation_is_live_under_the_fault_that_needs_it():
@@ -118,8 +120,8 @@ def test_equal_nodes_share_their_functions_but_each_must_run_something():
 
     servers = {name: process(look, charge, shop="shop") for name in "abc"}
     assert dead(servers | {"user": client(buy, first="a", second="b")}) == [
-        ("function-never-ran", "c", "look"),
-        ("function-never-ran", "c", "charge"),
+        ("dead-part", "c", "look"),
+        ("dead-part", "c", "charge"),
     ]
 
 
@@ -141,11 +143,12 @@ async def ask(agent):
 
 @pytest.mark.parametrize("faults", [{}, {"losses": 1, "premature": 1}], ids=str)
 def test_the_notices_say_what_to_declare_whatever_the_faults(faults):
-    findings = notices(check(Trade((ask,), (careless, look)), anything, **faults).findings)
-    assert [re.sub(r"\d+", "N", one.text) for one in findings] == [
+    report = check(Trade((ask,), (careless, look)), anything, **faults)
+    assert report.outcome is Outcome.UNKNOWN
+    assert [re.sub(r"\d+", "N", one.text) for one in notices(report.findings)] == [
+        "agent: careless raised LookupError (test_dead_functions.py, line N)",
         "agent: careless never returned, but raised an exception. If that is intended, declare "
         'may_be_unused = ("careless",)',
-        "agent: careless raised LookupError (test_dead_functions.py, line N)",
         'agent: look never ran. If that is intended, declare may_be_unused = ("look",)',
     ]
 

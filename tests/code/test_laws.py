@@ -6,9 +6,10 @@ from textwrap import indent
 
 import pytest
 from shop import Nodes
+from testkit.one_search import one_search
 from testkit.random_cases import CAMPAIGN
 
-from everyway import Outcome, always, check, possible
+from everyway import Outcome, always, possible
 from everyway.code import client, pick, service
 from everyway.code.runtime.execution import ProcessRun
 from everyway.code.service import Service
@@ -93,7 +94,7 @@ def verdicts(function, attribute="total", engine="auto"):
 
     model = Nodes(lambda: {"user": client(function, db="db"), "db": service(Counter)})
     promises = [promise for total in range(1, MAX_TOTAL) for promise in promises_about(total)]
-    report = check(model, promises, crashes=0, max_states=20_000, engine=engine)
+    report = one_search(model, promises, crashes=0, max_states=20_000, engine=engine)
     assert Outcome.UNKNOWN not in [verdict.outcome for verdict in report.verdicts]
     return [(verdict.outcome, verdict.length) for verdict in report.verdicts]
 

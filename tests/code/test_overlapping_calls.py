@@ -134,7 +134,9 @@ def test_a_pass_needs_calls_that_cannot_race(calls, is_decided):
     class Shop(Protocol):
         def nodes(self):
             clients = {f"c{number}": sending(sql) for number, sql in enumerate(calls)}
-            return clients | {"db": postgres(Sql, SCHEMA)}
+            return clients | {
+                "db": postgres(Sql, "CREATE TABLE stock (units int); INSERT INTO stock VALUES (1)")
+            }
 
     @always
     def in_stock(world):

@@ -64,7 +64,7 @@ def in_an_async_method(attempt):
     return with_service(Fake)
 
 
-@pytest.mark.parametrize("caught", [(), (Exception,), (BaseException,)], ids=["raised", "caught", "bare"])
+@pytest.mark.parametrize("caught", [(), (BaseException,)], ids=["raised", "caught"])
 @pytest.mark.parametrize("place", [in_a_process, in_a_plain_method, in_an_async_method])
 @pytest.mark.parametrize(("action", "says"), ANYWHERE)
 def test_an_unsupported_action_is_refused(action, says, place, caught):

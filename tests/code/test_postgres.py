@@ -6,6 +6,7 @@ import pytest
 from attrs import frozen
 from database_cases import PostgresSql
 from shop import Nodes
+from testkit.one_search import one_search
 
 from everyway import ModelError, Protocol, check, possible
 from everyway.code import client, postgres
@@ -111,7 +112,7 @@ def result(customer, *database):
     def ends(world):
         return bool(world["customer"].results)
 
-    report = check(Bank(customer, *database), [ends], deadlock=False, crashes=1)
+    report = one_search(Bank(customer, *database), [ends], deadlock=False, crashes=1)
     end = report.verdicts[0].path[-1].state
     return end["customer"].results[customer.__name__], end["db"].query(
         "SELECT id, owner, balance FROM accounts"

@@ -12,6 +12,8 @@ from contextlib import asynccontextmanager
 import pytest
 from attrs import define, frozen
 from shop import Shop, Trade, ends
+from testkit.one_search import one_search
+from testkit.random_cases import CAMPAIGN
 
 from everyway import (
     Faults,
@@ -114,13 +116,12 @@ def test_a_lost_answer_makes_the_caller_try_again_and_buy_twice():
     assert crashed == {(1, 1), (2, 2), (None, 0), (None, 1)}
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "faults",
     [
         {"premature": 1},
-        pytest.param({"losses": 1, "partitions": 1}, marks=pytest.mark.slow),
-        pytest.param({"crashes": 1, "restarts": 1, "timeouts": "early"}, marks=pytest.mark.slow),
+        pytest.param({"losses": 1, "partitions": 1}, marks=CAMPAIGN),
+        pytest.param({"crashes": 1, "restarts": 1, "timeouts": "early"}, marks=CAMPAIGN),
     ],
 )
 def test_the_engines_agree_on_code(faults):
@@ -131,7 +132,7 @@ def test_the_engines_agree_on_code(faults):
             return sum(await asyncio.gather(agent.sell_one(), agent.sell_one()))
 
     fast, plain = (
-        check(Trade((patient,), (sell_one,)), deadlock=False, engine=engine, **faults).statistics
+        one_search(Trade((patient,), (sell_one,)), deadlock=False, engine=engine, **faults).statistics
         for engine in ("auto", "reference")
     )
     assert (fast.states, fast.action_counts) == (plain.states, plain.action_counts)

@@ -20,9 +20,11 @@ from contextlib import closing
 
 import pytest
 from shop import Nodes, Shop, Trade, ends
+from testkit.random_cases import campaign_except
 
 from everyway import ModelError, Outcome, System, always, check
 from everyway.code import client, pick, process, service, sqlite
+from everyway.explorer import Exploration
 from everyway.explorer.mistakes.vacuity import assumptions
 
 PLAIN, BEHIND_METHOD, BEHIND_TABLE, IMPORTED, BY_STRING = {}, {}, {}, {}, {}
@@ -153,12 +155,25 @@ def only_a_knows(world):
     return world["user"].results["visit"] in (..., (False, True, False))
 
 
-@pytest.mark.parametrize("place", PLACES.values(), ids=PLACES)
-def test_process_memory_belongs_to_one_process_and_is_restored(place):
-    assert check(sessions_in(place), only_a_knows).outcome is Outcome.HOLDS
+def assert_restored(place):
     assert "ann" not in place()
     assert COUNTER == {"bob": 1}
     assert filled_at_import() is ALIAS
+
+
+@pytest.mark.parametrize("place", PLACES.values(), ids=PLACES)
+def test_process_memory_belongs_to_one_process_and_is_restored(place):
+    worlds = Exploration(System(sessions_in(place))).run().states
+    assert {world["user"].results["visit"] for world in worlds} == {..., (False, True, False)}
+    assert_restored(place)
+
+
+@pytest.mark.parametrize(
+    "place", campaign_except(PLACES, "filled cache", "installed package", "thread-local")
+)
+def test_process_memory_does_not_keep_a_check_from_passing(place):
+    assert check(sessions_in(PLACES[place]), only_a_knows).outcome is Outcome.HOLDS
+    assert_restored(PLACES[place])
 
 
 @pytest.mark.parametrize("place", ["installed package", "lru_cache", "Counter", "class attribute"])

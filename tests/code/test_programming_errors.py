@@ -111,7 +111,11 @@ def test_errors_that_are_handled_by_name_or_declared_are_not_violations():
             return hasattr("A", "lowr")
 
     assert check(Trade((handled,)), anything).outcome is Outcome.HOLDS
-    declared = Nodes(
+
+    class Declared(Nodes):
+        may_be_unused = ("directly",)  # it never returns
+
+    declared = Declared(
         lambda: {"a": client(directly, shop="shop").may_raise(AttributeError), "shop": service(Shop)}
     )
     assert check(declared, anything).outcome is Outcome.HOLDS
@@ -283,7 +287,7 @@ async def deadlocks(shop):
     [
         (dies_in_the_background, ["exception-never-retrieved"]),
         (awaits_a_failed_task, []),
-        (deadlocks, ["function-never-ended"]),
+        (deadlocks, ["dead-part"]),
     ],
 )
 def test_work_that_is_never_finished_gets_a_notice(function, codes):

@@ -4,8 +4,9 @@ import pickle
 from operator import attrgetter
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 from shop import Nodes, Shop, Trade
+from testkit.one_search import one_search
 
 from everyway import ModelError, Observer, Outcome, System, UsageError, always, check, every_step
 from everyway.code import client, process, service, worker
@@ -48,11 +49,12 @@ ROUTES = {
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("name", ["state", "calls", "id", "_expected"])
-@pytest.mark.parametrize("route", ROUTES)
-def test_a_promise_gets_the_attribute_of_the_fake(route, name, engine):
+def test_a_promise_gets_the_attribute_of_the_fake(name, engine):
     fake = counter_named(name)
-    report = check(counting(fake), ROUTES[route](name, fake), engine=engine)
-    assert (report.verdicts[0].outcome, report.verdicts[0].length) == (Outcome.VIOLATED, 4)
+    promises = [evolve(promise(name, fake), name=route) for route, promise in ROUTES.items()]
+    report = check(counting(fake), promises, engine=engine)
+    results = {route: (report[route].outcome, report[route].length) for route in ROUTES}
+    assert results == dict.fromkeys(ROUTES, (Outcome.VIOLATED, 4))
 
 
 Order = counter_named("state")
@@ -98,7 +100,7 @@ def test_patterns_observers_and_reusable_promises_get_it_too(predicate, engine):
 @pytest.mark.parametrize("name", ["total", "state", "calls", "id"])
 def test_a_bound_limits_the_attribute_of_the_fake(name, engine):
     not_two = ROUTES["index"](name, None)
-    report = check(counting(counter_named(name)), not_two, bound=f"db.{name}=0", engine=engine)
+    report = one_search(counting(counter_named(name)), not_two, bound=f"db.{name}=0", engine=engine)
     assert report.statistics.states == 3
 
 

@@ -6,6 +6,7 @@ from contextlib import suppress
 import anyio
 import pytest
 from shop import Nodes, Shop, Trade, ends
+from testkit.one_search import one_search
 
 from everyway import Faults, Outcome, System, always, at_most, check, eventually
 from everyway.code import client, process, service, worker
@@ -182,7 +183,7 @@ def test_timers_keep_their_lengths_across_nodes(patience, faults, results, engin
         return await asyncio.wait_for(agent.slow(), patience)
 
     seen = always(lambda world: world["customer"].results["ask"] in (..., *results), name="seen")
-    report = check(Trade((ask,), (slow,)), seen, engine=engine, **faults)
+    report = one_search(Trade((ask,), (slow,)), seen, engine=engine, **faults)
     assert report.outcome is Outcome.HOLDS
     assert {result for result, _ in ends(ask, slow, **faults)} == results
 
@@ -290,7 +291,7 @@ def test_interchangeable_clients_with_timers_count_once():
         lambda: {"a": client(buy, shop="shop"), "b": client(buy, shop="shop"), "shop": service(Shop)}
     )
     one_sale = always(lambda world: world["shop"].sold < 2, name="one sale")
-    reduced, whole = (check(protocol, one_sale, symmetry=symmetry) for symmetry in (True, False))
+    reduced, whole = (one_search(protocol, one_sale, symmetry=symmetry) for symmetry in (True, False))
     assert reduced.statistics.alike == "a and b"
     assert reduced.statistics.states < whole.statistics.states
     assert len(reduced.trace(reduced["one sale"]).steps) == whole["one sale"].length

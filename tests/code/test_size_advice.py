@@ -92,13 +92,13 @@ def test_a_small_check_gets_no_advice():
 
 def test_an_undecided_search_gives_the_advice(monkeypatch):
     monkeypatch.setattr(size_advice, "MIN_STATES", 1)
-    monkeypatch.setattr(size_advice, "MAX_STATES", 100)
+    monkeypatch.setattr(size_advice, "MAX_STATES", 15)
     anything = always(lambda world: True, name="anything")
-    found = climb(design(a=1, b=3, c=1), anything, within=math.inf, max_work=0.01, workers=1)
+    found = climb(design(a=1, b=2), anything, within=math.inf, max_work=0.01, workers=1)
     assert found.outcome is Outcome.UNKNOWN
     assert answer_of(found).advice()[0] == (
-        "under partitions there are more than 100 states. Leave out b first: without faults, "
-        f"{states(design(a=1, c=1))} states of more than 100 remain; a bug that needs it is then missed"
+        "under partitions there are more than 15 states. Leave out b first: without faults, "
+        f"{states(design(a=1))} states of more than 15 remain; a bug that needs it is then missed"
     )
 
 

@@ -100,7 +100,7 @@ def test_a_check_that_runs_out_of_work_for_code_grants_no_pass(monkeypatch):
 
 def test_the_price_of_code_counts_against_the_budget(monkeypatch):
     monkeypatch.setattr(prices, "CODE_STATE", 2.0)
-    found = climb(Sales(), [not_oversold], max_work=20, quick=True, workers=1)
+    found = climb(Sales(times=1), [not_oversold], max_work=20, quick=True, workers=1)
     assert (found.outcome, found.ended_by) == (Outcome.UNKNOWN, "max_work")
     assert 20 < found.code_work <= found.work
 
