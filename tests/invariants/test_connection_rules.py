@@ -4,6 +4,7 @@ import re
 
 import pytest
 from attrs import frozen, make_class
+from testkit.one_search import one_search
 
 from everyway import Envelope, Message, Node, Outcome, Protocol, check, durable, on, volatile
 from everyway.invariants import atomic_commit, consensus, delivery, leader_election
@@ -137,7 +138,7 @@ def test_a_subclass_of_a_library_node_may_reuse_the_name_of_an_attribute(helper)
     class Variant(raft.Raft):
         server_class = Server
 
-    assert check(Variant(servers=2, terms=1), "a leader is elected").outcome is Outcome.HOLDS
+    assert one_search(Variant(servers=2, terms=1), "a leader is elected").outcome is Outcome.HOLDS
 
 
 def test_that_also_holds_for_an_attribute_of_any_type():
@@ -148,4 +149,4 @@ def test_that_also_holds_for_an_attribute_of_any_type():
     class Variant(ring_election.RingElection):
         process_class = Process
 
-    assert check(Variant(processes=2), consensus).outcome is Outcome.HOLDS
+    assert one_search(Variant(processes=2), consensus).outcome is Outcome.HOLDS

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -106,7 +107,7 @@ def test_the_promise_need_not_read_the_dead_nodes(kind, workers, line):
 @pytest.mark.parametrize(("fault", "repair"), [("crashes", "restarts"), ("partitions", "heals")])
 def test_blocking_under_fair_repairs_names_the_list_that_passes(fault, repair):
     def advice(**options):
-        report = check("2pc", atomic_commit.promises, **options)
+        report = one_search("2pc", atomic_commit.promises, **options)
         return advise_on_ignored_repairs(report.system, report.verdicts)
 
     faults = {fault: 1, repair: 1}

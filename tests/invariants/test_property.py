@@ -4,6 +4,7 @@ from enum import Enum
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -11,9 +12,9 @@ from everyway import (
     Node,
     Outcome,
     Protocol,
+    System,
     always,
     broken,
-    check,
     choice,
     every_step,
     never,
@@ -60,7 +61,7 @@ def greens(world):
 
 
 def verdict(prop):
-    return check(Crossing(), prop).verdicts[0]
+    return one_search(Crossing(), prop).verdicts[0]
 
 
 def test_always_is_violated_by_the_nearest_state_in_which_it_is_false():
@@ -158,7 +159,7 @@ def test_what_is_neither_true_nor_false_is_refused(make, answer):
         return answer
 
     with pytest.raises(ModelError, match=r"returned .* in the state: A=RED; B=RED"):
-        make(undecided).judge(next(iter(check(Crossing(), []).system.initial())))
+        make(undecided).judge(next(iter(System(Crossing()).initial())))
 
 
 def test_a_premise_that_returns_no_truth_value_is_refused():

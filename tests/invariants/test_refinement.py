@@ -8,7 +8,8 @@ import pytest
 from attrs import evolve, frozen
 from hypothesis import strategies as st
 from testkit.marks import slow_except
-from testkit.random_cases import tried
+from testkit.one_search import one_search
+from testkit.random_cases import campaign_except, tried
 from testkit.terminal_text import to_text
 
 from everyway import Faults, ModelError, Outcome, check
@@ -38,10 +39,10 @@ def names(count):
 @pytest.mark.parametrize("engine", slow_except(ENGINES, "auto"))
 def test_two_phase_commit_implements_transaction_commit(engine):
     claim = implements(TransactionCommit(["R1", "R2", "R3"]), gray_lamport.as_transaction_commit)
-    report = check(gray_lamport.TwoPhase(managers=3), claim, engine=engine)
+    report = one_search(gray_lamport.TwoPhase(managers=3), claim, engine=engine)
     assert report.outcome is Outcome.HOLDS
     claim = implements(TransactionCommit(names(2)), two_phase_commit.as_transaction_commit)
-    report = check(
+    report = one_search(
         two_phase_commit.TwoPhaseCommit(), claim, faults=Faults(crashes=1, restarts=1), engine=engine
     )
     assert report.outcome is Outcome.HOLDS
@@ -51,7 +52,7 @@ def test_two_phase_commit_implements_transaction_commit(engine):
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_hasty_participant_takes_a_step_that_has_no_counterpart(engine):
     claim = implements(TransactionCommit(names(2)), two_phase_commit.as_transaction_commit)
-    report = check(two_phase_commit.CommitAfterYes(), claim, timeouts="early", engine=engine)
+    report = one_search(two_phase_commit.CommitAfterYes(), claim, timeouts="early", engine=engine)
     (verdict,) = report.verdicts
     assert verdict.outcome is Outcome.VIOLATED
     assert verdict.length == 3
@@ -84,7 +85,7 @@ def test_three_phase_commit_with_wrong_timeouts_does_not_refine_the_specificatio
 
     model = three_phase_commit.ThreePhaseCommit()
     claim = implements(TransactionCommit(names(2)), mapping)
-    report = check(model, claim, timeouts="early", stop_when_decided=True)
+    report = one_search(model, claim, timeouts="early", stop_when_decided=True)
     assert report.verdicts[0].outcome is Outcome.VIOLATED
 
 
@@ -99,10 +100,10 @@ def chosen(paxos, majority):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("engine", ["reference", "auto"])
+@pytest.mark.parametrize("engine", campaign_except(["reference", "auto"], "auto"))
 def test_paxos_implements_consensus(paxos, engine):
     claim = implements(Consensus(["v1", "v2"]), chosen(paxos, 2))
-    report = check(paxos.Paxos(proposers=2, acceptors=2), claim, engine=engine)
+    report = one_search(paxos.Paxos(proposers=2, acceptors=2), claim, engine=engine)
     assert report.outcome is Outcome.HOLDS
 
 
@@ -117,7 +118,7 @@ def test_paxos_with_a_minority_does_not(paxos):
             }
 
     claim = implements(Consensus(["v1", "v2"]), chosen(paxos, 1))
-    report = check(Careless(proposers=2, acceptors=2), claim)
+    report = one_search(Careless(proposers=2, acceptors=2), claim)
     (verdict,) = report.verdicts
     assert verdict.outcome is Outcome.VIOLATED
     assert "becomes v1 and v2 chosen; the specification can do nothing there" in verdict.broken.reason
@@ -148,14 +149,14 @@ class Minutes:
 
 
 def test_steps_that_change_nothing_of_the_specification_are_stutters():
-    assert check(Minutes(), implements(Clock(), lambda state: state // 2)).outcome is Outcome.HOLDS
-    assert check(Minutes(), implements(Clock(), lambda state: state // 3)).outcome is Outcome.VIOLATED
+    assert one_search(Minutes(), implements(Clock(), lambda state: state // 2)).outcome is Outcome.HOLDS
+    assert one_search(Minutes(), implements(Clock(), lambda state: state // 3)).outcome is Outcome.VIOLATED
 
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_an_initial_state_outside_the_specification_is_reported(engine):
     claim = implements(Clock(starts=(1,)), lambda state: 0)
-    report = check(gray_lamport.TwoPhase(managers=2), claim, engine=engine)
+    report = one_search(gray_lamport.TwoPhase(managers=2), claim, engine=engine)
     (verdict,) = report.verdicts
     assert verdict.outcome is Outcome.VIOLATED
     assert verdict.length == 0

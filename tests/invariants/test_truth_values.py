@@ -1,6 +1,7 @@
 """Promises have no truth value, and no result of a predicate makes one hold by accident."""
 
 import pytest
+from testkit.one_search import one_search
 
 from everyway import (
     ModelError,
@@ -54,7 +55,7 @@ def anything(*_):
 
 @pytest.fixture(params=["auto", "reference"])
 def outcome(request):
-    return lambda promise: check(Lock(), promise, engine=request.param).outcome.value
+    return lambda promise: one_search(Lock(), promise, engine=request.param).outcome.value
 
 
 @pytest.mark.parametrize("make", [always, never, possible, recoverable, every_step, eventually])

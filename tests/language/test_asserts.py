@@ -8,6 +8,7 @@ import sys
 import numpy as np
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     ModelError,
@@ -212,6 +213,6 @@ def test_truth_values_of_numpy_count_as_those_of_python():
         ]
         promises.append(always(has_one, when=has_one))
         promises.append(every(Buyer, name="every")(lambda buyer: truth(buyer.seats < 2)))
-        return [verdict.outcome for verdict in check(Bounded(), promises).verdicts]
+        return [verdict.outcome for verdict in one_search(Bounded(), promises).verdicts]
 
     assert outcomes(np.bool_) == outcomes(bool)

@@ -3,6 +3,7 @@
 import pytest
 from attrs import frozen
 from testkit.marks import slow_except
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -11,7 +12,6 @@ from everyway import (
     Process,
     Protocol,
     always,
-    check,
     choice,
     durable,
     on,
@@ -68,7 +68,7 @@ def outcomes(protocol, **options):
         for credits in range(5)
         for answers in range(3)
     }
-    report = check(protocol, list(asked.values()), **options)
+    report = one_search(protocol, list(asked.values()), **options)
     return {pair for pair, prop in asked.items() if report[prop.name].outcome is Outcome.HOLDS}
 
 
@@ -84,7 +84,7 @@ def test_all_copies_may_arrive_after_the_answer(engine):
     late = possible(
         lambda world: world["provider"].answers == 1 and len(world.in_flight(Event)) == 2, name="redelivered"
     )
-    assert check(Webhook(), late, duplicates=2, engine=engine).outcome is Outcome.HOLDS
+    assert one_search(Webhook(), late, duplicates=2, engine=engine).outcome is Outcome.HOLDS
 
 
 def test_other_links_do_not_duplicate_calls():
@@ -155,8 +155,8 @@ def test_code_receives_duplicates_also_at_the_same_time(receiver, outcome, engin
             }
 
     once = always(lambda world: world["ledger"].credits <= 1, name="credited once")
-    assert check(Payments(), once, engine=engine).outcome is Outcome.HOLDS
-    report = check(Payments(), once, duplicates=1, engine=engine)
+    assert one_search(Payments(), once, engine=engine).outcome is Outcome.HOLDS
+    report = one_search(Payments(), once, duplicates=1, engine=engine)
     assert report.outcome is outcome
     if outcome is Outcome.VIOLATED:
         steps = [step.text for step in report.trace(report["credited once"]).steps]

@@ -3,6 +3,7 @@
 import pytest
 from attrs import frozen
 from runs import after, offered, start
+from testkit.one_search import one_search
 
 from everyway import (
     LATER,
@@ -13,7 +14,6 @@ from everyway import (
     NodeId,
     Protocol,
     System,
-    check,
     choice,
     durable,
     on,
@@ -141,7 +141,7 @@ def test_on_a_set_network_a_message_is_delivered_again_and_again():
     system = line(lambda self: self.become(heard=min(self.heard + 1, 3)), network="set")
     world = after(system, "A: call", *["B receives call from A: hear"] * 5)
     assert (world["B"].heard, len(world.in_flight())) == (3, 1)
-    report = check(system, [])
+    report = one_search(system, [])
     # Before the call, after it with 0 to 3 calls heard; the last delivery changes nothing but is a step.
     assert (report.statistics.states, report.statistics.transitions) == (5, 5)
 
@@ -174,7 +174,7 @@ def test_equal_steps_are_distinguished_although_they_lead_to_one_world():
     assert steps[0][0] != steps[1][0]
     assert [action.outcome for action, _ in steps] == [0, 1]
     assert steps[0][1] == steps[1][1]
-    assert check(system, []).statistics.transitions == 3
+    assert one_search(system, []).statistics.transitions == 3
 
 
 def test_two_handlers_with_one_outcome_are_two_actions():
@@ -396,6 +396,6 @@ def test_a_step_may_have_a_label_and_a_note():
 def test_steps_that_change_nothing_are_steps():
     system = line(idle=choice(lambda self: self.stay()))
     assert "B: idle" in offered(system, start(system))
-    report = check(system, [])
+    report = one_search(system, [])
     # Three worlds in a row, and idling in each.
     assert (report.statistics.states, report.statistics.transitions) == (3, 5)

@@ -3,6 +3,7 @@
 import pytest
 from attrs import evolve, frozen
 from testkit.marks import slow_cases
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -109,7 +110,7 @@ def test_deadlocks_traps_and_loops_within_the_boundary_are_found(engine):
             if now.n == 1 and not now.stuck:
                 now.stuck = True
 
-    report = check(Sticking(), promises(Sticking().value), engine=engine)
+    report = one_search(Sticking(), promises(Sticking().value), engine=engine)
     for name in ("can reach 9", "reaches 9", "no deadlock"):
         assert (report[name].outcome, report[name].length) == (Outcome.VIOLATED, 2)
 
@@ -136,11 +137,12 @@ UNQUALIFIED, UNMET, UNREACHED = (
     (Outcome.UNKNOWN, GOAL_UNREACHED),
 )
 STALLED = (Outcome.UNKNOWN, "no progress while A.n grew 16 more times")
+NEVER_DUE = leads_to(at_least(8), at_least(9), name="never due")
 GOALS = {
     eventually(is_one, name="met on the way"): UNQUALIFIED,
     eventually(at_least(4), name="met just outside"): UNQUALIFIED,
     recoverable(at_least(4), name="recovers just outside"): UNQUALIFIED,
-    leads_to(at_least(8), at_least(9), name="never due"): UNQUALIFIED,
+    NEVER_DUE: UNQUALIFIED,
     always_eventually(is_one, name="met only once"): STALLED,
     recoverable(is_one, name="recovers only early"): STALLED,
     recoverable(lambda world: 1 / (4 - world["A"].n) == 1, name="undefined outside"): UNQUALIFIED,
@@ -154,11 +156,16 @@ GOALS = {
 }
 
 
+class NodesWithGoals(Nodes):
+    may_be_unused = (NEVER_DUE,)
+
+
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "options", [{}, {"engine": "reference"}, *slow_cases({"engine": "diagrams"}, {"reduce": True})], ids=str
 )
 def test_a_verdict_says_whether_it_rests_on_the_boundary(options):
-    report = check(Nodes(), list(GOALS), deadlock=False, **options)
+    report = check(NodesWithGoals(), list(GOALS), deadlock=False, **options)
     assert [(verdict.outcome, verdict.why) for verdict in report.verdicts] == list(GOALS.values())
 
 
@@ -166,7 +173,7 @@ def test_the_automatic_search_says_the_same():
     class Reliable(Counting):
         can_fail = False
 
-    class Clock(Nodes):
+    class Clock(NodesWithGoals):
         def nodes(self):
             return {"A": Reliable()}
 
@@ -208,13 +215,13 @@ class Pipeline(Protocol):
 
 @pytest.mark.parametrize("faults", [{}, {"crashes": 1, "restarts": 1}, {"duplicates": 1}])
 def test_both_engines_prune_the_same_states(faults):
-    tables, reference = (check(Pipeline(), [], engine=engine, **faults).statistics for engine in ENGINES)
+    tables, reference = (one_search(Pipeline(), [], engine=engine, **faults).statistics for engine in ENGINES)
     assert evolve(tables, seconds=0) == evolve(reference, seconds=0)
     assert tables.pruned == reference.pruned > 0
 
 
 def test_a_search_with_time_bounds_is_pruned():
-    report = check(Pipeline(), [], timing=Timing("1..2ms"))
+    report = one_search(Pipeline(), [], timing=Timing("1..2ms"))
     assert report.is_complete
     assert report.statistics.pruned > 0
 

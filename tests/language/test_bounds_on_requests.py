@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -38,6 +39,7 @@ class Busy(Message): ...
 
 @frozen
 class Client(Process):
+    can_fail = False
     has_asked: bool = durable(False)
 
     @choice
@@ -52,6 +54,7 @@ class Client(Process):
 
 @frozen
 class Api(Process):
+    can_fail = False
     workers = 2
     attempt: int = volatile(0)
 
@@ -66,6 +69,7 @@ class Api(Process):
 
 @frozen
 class Db(Process):
+    can_fail = False
     rows: int = durable(0)
 
     @on(Write)
@@ -99,7 +103,9 @@ def test_a_given_bound_ends_the_search(options):
 
 
 def test_the_engines_visit_the_same_states():
-    reports = [check(Retries(), bound="api.attempt=2", engine=engine) for engine in ("auto", "reference")]
+    reports = [
+        one_search(Retries(), bound="api.attempt=2", engine=engine) for engine in ("auto", "reference")
+    ]
     assert reports[0].statistics.states == reports[1].statistics.states
 
 

@@ -3,6 +3,8 @@
 import pytest
 from attrs import frozen
 from runs import after, offered, start
+from testkit.one_search import one_search
+from testkit.random_cases import campaign_except
 
 from everyway import (
     Faults,
@@ -12,7 +14,6 @@ from everyway import (
     Process,
     Protocol,
     System,
-    check,
     choice,
     durable,
     eventually,
@@ -138,12 +139,11 @@ def test_an_answer_travels_on_the_link_from_the_callee():
     ]
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.slow
-@pytest.mark.parametrize("engine", ["auto", "reference"])
+@pytest.mark.parametrize("engine", campaign_except(["auto", "reference"], "auto"))
 def test_two_lasting_cuts_leave_a_leader_that_commits_nothing_and_is_never_replaced(engine):
-    assert check(Cluster(), cuts=1, heals=0, engine=engine).outcome is Outcome.HOLDS
-    verdict = check(Cluster(), cuts=2, heals=0, engine=engine)["something commits"]
+    assert one_search(Cluster(), cuts=1, heals=0, engine=engine).outcome is Outcome.HOLDS
+    verdict = one_search(Cluster(), cuts=2, heals=0, engine=engine)["something commits"]
     assert verdict.outcome is Outcome.VIOLATED
     end = verdict.path[-1].state
     assert ("S2", "S1") in end.cut_links or end["S2"].leader == "S2"
@@ -152,5 +152,5 @@ def test_two_lasting_cuts_leave_a_leader_that_commits_nothing_and_is_never_repla
 
 @pytest.mark.slow
 def test_each_cut_link_heals_if_heals_are_fair():
-    assert check(Cluster(), cuts=2).outcome is Outcome.VIOLATED
-    assert check(Cluster(), cuts=2, fairness="weak,heals=weak").outcome is Outcome.HOLDS
+    assert one_search(Cluster(), cuts=2).outcome is Outcome.VIOLATED
+    assert one_search(Cluster(), cuts=2, fairness="weak,heals=weak").outcome is Outcome.HOLDS

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Faults,
@@ -13,7 +14,6 @@ from everyway import (
     Timing,
     UsageError,
     always_eventually,
-    check,
     durable,
     never,
     recoverable,
@@ -83,7 +83,7 @@ SILENCES = [{"crashes": "1:P"}, {"partitions": 1}, {"cuts": 1}]
 
 
 def verdict_of(watcher, promise, **options):
-    return check(watching(watcher), promise, deadlock=False, **options).verdicts[0]
+    return one_search(watching(watcher), promise, deadlock=False, **options).verdicts[0]
 
 
 @pytest.mark.parametrize("faults", SILENCES, ids=str)

@@ -3,6 +3,7 @@
 import pytest
 from attrs import frozen
 from testkit.marks import slow_cases
+from testkit.one_search import one_search
 
 from everyway import Message, Node, Outcome, Protocol, always, check, durable, on, timeout
 from everyway.answer.answer import answer_of
@@ -52,17 +53,19 @@ def at_most(leaders):
 @pytest.mark.parametrize("route", ROUTES, ids=str)
 @pytest.mark.parametrize(("timeouts", "leaders"), [("staggered", 1), ("late", 2)])
 def test_the_mode_bounds_the_timeouts_that_fire_together(route, timeouts, leaders):
-    assert check(Standbys(), at_most(leaders), timeouts=timeouts, **route).outcome is Outcome.HOLDS
-    assert check(Standbys(), at_most(leaders - 1), timeouts=timeouts, **route).outcome is Outcome.VIOLATED
+    assert one_search(Standbys(), at_most(leaders), timeouts=timeouts, **route).outcome is Outcome.HOLDS
+    assert (
+        one_search(Standbys(), at_most(leaders - 1), timeouts=timeouts, **route).outcome is Outcome.VIOLATED
+    )
 
 
 def test_an_early_timeout_adds_a_third():
-    assert check(Standbys(), at_most(2), premature=1).outcome is Outcome.VIOLATED
+    assert one_search(Standbys(), at_most(2), premature=1).outcome is Outcome.VIOLATED
 
 
 def test_symmetry_and_diagrams_apply():
-    assert check(Standbys(), at_most(2)).statistics.alike
-    assert check(Standbys(), at_most(2), engine="diagrams").statistics.engine == "diagrams"
+    assert one_search(Standbys(), at_most(2)).statistics.alike
+    assert one_search(Standbys(), at_most(2), engine="diagrams").statistics.engine == "diagrams"
 
 
 LATE = "timeouts fire only when nothing else can happen"
@@ -82,7 +85,7 @@ def test_the_scope_names_a_bound_that_matters(names, timeouts, bound):
 
 
 def test_a_run_says_that_two_timeouts_fire_together():
-    report = check(Standbys(), at_most(1))
+    report = one_search(Standbys(), at_most(1))
     steps = report.trace(report["few leaders"]).steps
     assert ["together with the previous timeout" in step.story for step in steps] == [False, True]
 
@@ -97,4 +100,4 @@ def test_a_run_says_that_two_timeouts_fire_together():
     ],
 )
 def test_three_phase_commit_survives_crashes_but_not_losses(faults, outcome):
-    assert check("3pc", "agreement", **faults).outcome is outcome
+    assert one_search("3pc", "agreement", **faults).outcome is outcome

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -82,7 +83,7 @@ SIGNS = {
 def test_which_faults_strike_the_client(client, striking, engine):
     def strikes(kind):
         goal = possible(lambda world: bool(SIGNS[kind](world)), name="struck")
-        return check(Payment(client), goal, engine=engine, **{kind: 1}).outcome is Outcome.HOLDS
+        return one_search(Payment(client), goal, engine=engine, **{kind: 1}).outcome is Outcome.HOLDS
 
     assert set(filter(strikes, SIGNS)) == striking
 
@@ -101,7 +102,7 @@ def test_which_faults_strike_the_client(client, striking, engine):
     ],
 )
 def test_the_bounds_name_the_nodes_that_a_budget_spares(client, faults, text):
-    assert check(Payment(client), once, **faults).check.conditions.startswith(f"{text}; ")
+    assert one_search(Payment(client), once, **faults).check.conditions.startswith(f"{text}; ")
 
 
 def test_the_json_lists_the_exempt_nodes():

@@ -4,6 +4,7 @@ import pytest
 from attrs import frozen
 from market import Bill, Desk, Number, Order, Shop, market, only
 from runs import after, offered, start
+from testkit.one_search import one_search
 
 from everyway import (
     Faults,
@@ -15,7 +16,6 @@ from everyway import (
     System,
     UsageError,
     at_most,
-    check,
     choice,
     on,
     possible,
@@ -556,7 +556,7 @@ def test_faults_affect_only_nodes_that_can_fail(engine):
         """The sky is down."""
         return not world.is_up("sky")
 
-    report = check(system, the_sky_falls, engine=engine, limits=Limits(max_depth=5))
+    report = one_search(system, the_sky_falls, engine=engine, limits=Limits(max_depth=5))
     assert report.verdicts[0].path is None
 
 

@@ -3,6 +3,7 @@
 import pytest
 from attrs import frozen
 from testkit.marks import slow_cases
+from testkit.one_search import one_search
 
 from everyway import (
     Kind,
@@ -12,7 +13,6 @@ from everyway import (
     Outcome,
     Protocol,
     always,
-    check,
     choice,
     climb,
     durable,
@@ -84,7 +84,7 @@ def observed_by(observer):
     ids=str,
 )
 def test_every_engine_shows_the_written_value(observer, options):
-    assert check(observed_by(observer), writes_are_seen, crashes=2, **options).outcome is Outcome.HOLDS
+    assert one_search(observed_by(observer), writes_are_seen, crashes=2, **options).outcome is Outcome.HOLDS
 
 
 def test_the_step_and_the_crash_are_one_event_each():
@@ -145,7 +145,9 @@ def crashes_are_seen(world):
     "options", [{}, {"engine": "reference"}, *slow_cases({"engine": "diagrams"}, {"reduce": True})], ids=str
 )
 def test_a_crash_that_resets_nothing_is_an_event_too(sends_first, options):
-    assert check(DurableWrite(sends_first), crashes_are_seen, crashes=1, **options).outcome is Outcome.HOLDS
+    assert (
+        one_search(DurableWrite(sends_first), crashes_are_seen, crashes=1, **options).outcome is Outcome.HOLDS
+    )
 
 
 class WithLambda(Protocol):
@@ -169,6 +171,6 @@ def test_a_run_shows_the_erased_write_that_an_observer_saw():
     def writers_are_up(world):
         return all(map(world.is_up, world.observer("seen").values))
 
-    report = check(observed_by(Writers()), writers_are_up, crashes=1)
+    report = one_search(observed_by(Writers()), writers_are_up, crashes=1)
     [step] = report.trace(report["writers are up"]).steps
     assert step.short_story.endswith("(after writing value = 1)")

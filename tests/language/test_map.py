@@ -2,8 +2,9 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
-from everyway import Map, Node, Protocol, check, choice, possible
+from everyway import Map, Node, Protocol, choice, possible
 from everyway.language.purity.determinism import rebuild, set_order_was_used
 
 
@@ -54,7 +55,7 @@ class Shop(Protocol):
 @pytest.mark.parametrize("engine", ["auto", "reference"])
 def test_a_map_can_be_a_field_of_a_node(engine):
     all_sold = possible(lambda world: world["till"].sold == {"apple": 2, "pear": 2}, name="all sold")
-    report = check(Shop(), all_sold, engine=engine)
+    report = one_search(Shop(), all_sold, engine=engine)
     assert report.statistics.states == 9
     assert report.verdicts[0].length == 4
 

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     ModelError,
@@ -64,7 +65,7 @@ def failing(model, kind, **options):
     """Return the nodes that are not sure to be up again after a crash."""
     names = ["R1", "R2", "proxy"]
     promises = [kind(lambda world, name=name: world.is_up(name), name=f"{name} is up") for name in names]
-    report = check(model, promises, **{"crashes": 1, "restarts": 1, "deadlock": False} | options)
+    report = one_search(model, promises, **{"crashes": 1, "restarts": 1, "deadlock": False} | options)
     assert {verdict.outcome for verdict in report.verdicts} <= {Outcome.HOLDS, Outcome.VIOLATED}
     return [name for name in names if report[f"{name} is up"].outcome is Outcome.VIOLATED]
 
@@ -94,25 +95,25 @@ def test_neither_fairness_nor_a_length_of_crashes_forces_the_restart(kind):
 @pytest.mark.parametrize("name", ["R1", "R2"])
 def test_symmetry_does_not_exchange_a_named_node_with_another(name):
     all_up = recoverable(lambda world: all(world.up), name="all are up")
-    verdict = check(cluster((name,)), all_up, crashes=1, restarts=1, deadlock=False).verdicts[0]
+    verdict = one_search(cluster((name,)), all_up, crashes=1, restarts=1, deadlock=False).verdicts[0]
     assert not verdict.path[-1].state.is_up(name)
 
 
 def test_waiting_for_a_named_node_is_a_deadlock():
-    outcomes = [check(cluster(names), [], crashes=1, restarts=1).outcome for names in ((), ("proxy",))]
+    outcomes = [one_search(cluster(names), [], crashes=1, restarts=1).outcome for names in ((), ("proxy",))]
     assert outcomes == [Outcome.HOLDS, Outcome.VIOLATED]
 
 
 def test_a_named_node_can_still_restart_and_that_is_shown_as_no_fault():
     restarted = never(lambda world: world["R1"].has_restarted, name="restarted")
-    report = check(cluster(("R1",)), restarted, crashes=1, restarts=1, deadlock=False)
+    report = one_search(cluster(("R1",)), restarted, crashes=1, restarts=1, deadlock=False)
     assert [step.is_fault for step in report.trace(report.verdicts[0]).steps] == [True, False]
 
 
 @pytest.mark.parametrize("kind", [always_eventually, recoverable])
 def test_the_run_says_which_node_stays_down(kind):
     promise = kind(lambda world: all(world.up), name="all are up")
-    report = check(cluster(("proxy",)), promise, crashes=1, restarts=1, deadlock=False)
+    report = one_search(cluster(("proxy",)), promise, crashes=1, restarts=1, deadlock=False)
     assert report.trace(report.verdicts[0]).lasting == "proxy never restarts"
 
 

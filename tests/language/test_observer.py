@@ -3,6 +3,7 @@
 from attrs import frozen
 from market import Market, Shop
 from runs import after
+from testkit.one_search import one_search
 
 from everyway import (
     Faults,
@@ -10,7 +11,6 @@ from everyway import (
     Observer,
     Protocol,
     System,
-    check,
     choice,
     durable,
     volatile,
@@ -84,14 +84,14 @@ class Forgetful(Node):
 
 
 def test_there_may_be_several_starts():
-    report = check(Starting(), [])
+    report = one_search(Starting(), [])
     assert report.statistics.starts == 2
     # Two initial moods, and one common successor.
     assert (report.statistics.states, report.statistics.transitions) == (3, 2)
 
 
 def test_equal_starts_are_one():
-    report = check(Starting((1, 1)), [])
+    report = one_search(Starting((1, 1)), [])
     assert (report.statistics.starts, report.statistics.states) == (1, 2)
 
 
@@ -105,4 +105,4 @@ def test_a_crash_resets_to_the_initial_state_of_its_own_run():
 
 
 def test_worlds_with_different_initial_states_stay_distinct_if_nodes_can_crash():
-    assert check(Starting(), [], faults=Faults(crashes=1)).statistics.states == 2 * 3
+    assert one_search(Starting(), [], faults=Faults(crashes=1)).statistics.states == 2 * 3

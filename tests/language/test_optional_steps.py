@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Fairness,
@@ -90,21 +91,21 @@ finishes = eventually(lambda world: world["backup"].state != "waiting", name="fi
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("leader", [Leader, SlowLeader, BeatingLeader])
 def test_the_backup_times_out_only_if_the_leader_may_stay_silent(leader, engine):
-    assert check(Pair(leader), takes_over, engine=engine).outcome is Outcome.HOLDS
-    report = check(Pair(leader), takes_over, engine=engine, fairness=Fairness(exempt="speak"))
+    assert one_search(Pair(leader), takes_over, engine=engine).outcome is Outcome.HOLDS
+    report = one_search(Pair(leader), takes_over, engine=engine, fairness=Fairness(exempt="speak"))
     assert report["takes over"].length == 1
 
 
 @pytest.mark.parametrize("leader", [Leader, SlowLeader])
 def test_a_run_without_the_optional_step_goes_on(leader):
-    assert check(Pair(leader), finishes, fairness="exempt=speak").outcome is Outcome.HOLDS
+    assert one_search(Pair(leader), finishes, fairness="exempt=speak").outcome is Outcome.HOLDS
 
 
 def test_the_bounds_of_a_safety_check_name_the_optional_steps():
-    assert "speak need never happen" in check(Pair(), takes_over, fairness="exempt=speak").check.bounds
+    assert "speak need never happen" in one_search(Pair(), takes_over, fairness="exempt=speak").check.bounds
     assert (
         "never happen"
-        not in check(Pair(), takes_over, fairness="exempt=speak", timeouts="early").check.bounds
+        not in one_search(Pair(), takes_over, fairness="exempt=speak", timeouts="early").check.bounds
     )
 
 

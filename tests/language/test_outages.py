@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 from testkit.outage_designs import Failover, Heartbeats, Receiver, Sender, SentOnce, Standby
 
 from everyway import (
@@ -42,14 +43,14 @@ def steps(report):
 @ENGINES
 @OUTAGES
 def test_a_blocked_message_may_be_dropped_without_a_budget(outage, options):
-    report = check(SentOnce(), **{outage: 1}, **options)
+    report = one_search(SentOnce(), **{outage: 1}, **options)
     assert f"the {outage[:-1]} drops beat from A to B" in steps(report)
 
 
 @ENGINES
 @OUTAGES
 def test_a_node_that_cannot_be_heard_may_be_suspected_without_a_budget(outage, options):
-    assert steps(check(Failover(), **{outage: 1}, **options))[1:] == [
+    assert steps(one_search(Failover(), **{outage: 1}, **options))[1:] == [
         "B cannot hear A and suspects it: take over"
     ]
 
@@ -74,8 +75,8 @@ class AssumesNoLosses(SentOnce):
 
 @pytest.mark.parametrize("model", [AtLeastOnce, AssumesNoLosses])
 def test_a_reliable_link_only_delays_unless_the_check_says_otherwise(model):
-    assert check(model(), partitions=1).outcome is Outcome.HOLDS
-    assert check(model(), partitions=1, losses="any:blocked").outcome is Outcome.VIOLATED
+    assert one_search(model(), partitions=1).outcome is Outcome.HOLDS
+    assert one_search(model(), partitions=1, losses="any:blocked").outcome is Outcome.VIOLATED
 
 
 def test_a_pass_says_that_partitions_only_delay():
@@ -88,7 +89,7 @@ def test_an_assumption_of_one_promise_does_not_change_the_network():
     class OnePromise(SentOnce):
         assumes = assume("arrives", losses=0)
 
-    assert check(OnePromise(), partitions=1).outcome is Outcome.VIOLATED
+    assert one_search(OnePromise(), partitions=1).outcome is Outcome.VIOLATED
 
 
 def test_the_messages_of_a_node_that_cannot_fail_only_wait():
@@ -99,7 +100,7 @@ def test_the_messages_of_a_node_that_cannot_fail_only_wait():
         def nodes(self):
             return {"A": Reliable(), "B": Receiver()}
 
-    assert check(FromReliable(), partitions=1).outcome is Outcome.HOLDS
+    assert one_search(FromReliable(), partitions=1).outcome is Outcome.HOLDS
 
 
 def test_a_node_that_cannot_fail_still_suspects():
@@ -110,7 +111,7 @@ def test_a_node_that_cannot_fail_still_suspects():
         def nodes(self):
             return super().nodes() | {"B": Reliable()}
 
-    assert check(WithReliableStandby(), partitions=1).outcome is Outcome.VIOLATED
+    assert one_search(WithReliableStandby(), partitions=1).outcome is Outcome.VIOLATED
 
 
 class PerfectDetector(Failover):
@@ -120,7 +121,7 @@ class PerfectDetector(Failover):
 @ENGINES
 @OUTAGES
 def test_an_outage_causes_no_suspicion_if_all_promises_assume_so(outage, options):
-    report = check(PerfectDetector(), **{outage: 1}, **options)
+    report = one_search(PerfectDetector(), **{outage: 1}, **options)
     assert report.outcome is Outcome.HOLDS
     assert f"a {outage[:-1]} causes no suspicion" in report.system.network_conditions
 
@@ -132,7 +133,7 @@ def test_an_outage_causes_no_suspicion_if_all_promises_assume_so(outage, options
 )
 def test_other_assumptions_leave_the_suspicions(assumption):
     model = type("Assuming", (Failover,), {"assumes": assumption})
-    assert check(model(), partitions=1).outcome is Outcome.VIOLATED
+    assert one_search(model(), partitions=1).outcome is Outcome.VIOLATED
 
 
 @pytest.mark.parametrize(
@@ -146,7 +147,7 @@ def test_other_assumptions_leave_the_suspicions(assumption):
 )
 def test_a_check_can_name_the_effects(effects, broken):
     models = [SentOnce, AssumesNoLosses, Failover, PerfectDetector]
-    assert [one for one in models if not check(one(), partitions=1, outage_effects=effects)] == broken
+    assert [one for one in models if not one_search(one(), partitions=1, outage_effects=effects)] == broken
 
 
 @pytest.mark.parametrize("effects", ["loss", "none,losses", "", 3, [["losses"]]])
@@ -185,10 +186,10 @@ class Doubts(Protocol):
 
 @ENGINES
 def test_suspicions_may_go_on_for_as_long_as_the_outage(options):
-    trace = trace_of(check(Doubts(), partitions=1, **options))
+    trace = trace_of(one_search(Doubts(), partitions=1, **options))
     assert {step.kind for step in trace.steps[trace.loop :]} == {Kind.SUSPICION, Kind.CHOICE}
-    assert check(Doubts(), partitions=1, fairness="heals=weak", **options).outcome is Outcome.HOLDS
-    assert check(Doubts(), suspicions="any", **options).outcome is Outcome.HOLDS
+    assert one_search(Doubts(), partitions=1, fairness="heals=weak", **options).outcome is Outcome.HOLDS
+    assert one_search(Doubts(), suspicions="any", **options).outcome is Outcome.HOLDS
 
 
 @pytest.mark.parametrize("audited", [0, math.inf], ids=["compiled", "python"])
@@ -196,7 +197,7 @@ def test_suspicions_may_go_on_for_as_long_as_the_outage(options):
 def test_dropped_heartbeats_lower_the_border(outage, audited, monkeypatch):
     def outcomes(lengths, **options):
         timings = [Timing(lasting={outage: length}) for length in lengths]
-        return [check(Heartbeats(), timing=one, **{outage: 1}, **options).outcome for one in timings]
+        return [one_search(Heartbeats(), timing=one, **{outage: 1}, **options).outcome for one in timings]
 
     monkeypatch.setattr(runner, "AUDITED_ZONES", audited)
     assert outcomes(["1999ms", "2s"]) == [Outcome.HOLDS, Outcome.VIOLATED]
@@ -227,7 +228,7 @@ def test_other_budgets_of_blocked_messages_are_refused(faults, error):
     [(SentOnce, "the outage drops beat from A to B"), (Failover, "B cannot hear and suspects A: take over")],
 )
 def test_schedules_and_json_mark_the_effects(model, spelling):
-    report = check(model(), partitions=1)
+    report = one_search(model(), partitions=1)
     assert [spell(step.action) for step in trace_of(report).steps if step.by_outage] == [spelling]
     assert unknown_name(report.system, spelling) == ""
     stored = as_json(report)["verdicts"][0]["trace"]["steps"]

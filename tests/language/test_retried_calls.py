@@ -4,6 +4,7 @@ import warnings
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import LATER, Message, Outcome, Process, Protocol, always, check, choice, durable, on, timeout
 from everyway.api.schedules import replay_schedule, spell
@@ -77,20 +78,20 @@ def codes(report):
 @engines
 @pytest.mark.parametrize("model", [Writes, MergingWrites])
 def test_the_first_search_lets_a_retry_overtake_its_original(model, engine):
-    report = check(model(), writes_stay, premature=1, engine=engine)
+    report = one_search(model(), writes_stay, premature=1, engine=engine)
     assert (report.outcome, report.verdicts[0].length, report.system.copies) == (Outcome.VIOLATED, 8, None)
 
 
 @engines
 def test_one_copy_withholds_the_retry_and_says_so(engine):
-    report = check(Writes(), writes_stay, premature=1, copies=1, engine=engine)
+    report = one_search(Writes(), writes_stay, premature=1, copies=1, engine=engine)
     assert (report.outcome, codes(report)) == (Outcome.HOLDS, ["copy-withheld"])
 
 
 @engines
 @pytest.mark.parametrize("options", [{"premature": "any"}, {"timeouts": "early"}])
 def test_unlimited_retries_leave_two_abandoned_requests_of_each_kind(options, engine):
-    report = check(Writes(), is_small, engine=engine, **options)
+    report = one_search(Writes(), is_small, engine=engine, **options)
     assert (report.outcome, codes(report)) == (Outcome.HOLDS, ["requests-merged"])
     assert report.statistics.states == 61
 
@@ -136,7 +137,9 @@ def test_a_count_that_only_stale_requests_let_grow_is_named():
 
 def test_a_deadlock_that_was_stored_without_the_retry_does_not_count_as_fixed():
     ends = no_deadlock(lambda world: world["client"].acknowledged == 2)
-    stored, present = (check(Writes(), ends, crashes=1, copies=copies).verdicts[0] for copies in (1, None))
+    stored, present = (
+        one_search(Writes(), ends, crashes=1, copies=copies).verdicts[0] for copies in (1, None)
+    )
     assert (stored.length, present.length) == (2, 4)
     schedule = [spell(visit.action) for visit in stored.path[1:]]
     replay = replay_schedule(Check.of(Writes(), ends, crashes=1), schedule, None)

@@ -5,6 +5,7 @@ import warnings
 import pytest
 from attrs import evolve, frozen
 from testkit.automata import REPLY, Automata, Automaton, awaiting
+from testkit.one_search import one_search
 
 from everyway import (
     Limits,
@@ -23,6 +24,7 @@ from everyway import (
     on,
     timeout,
 )
+from everyway.explorer import Check, explore
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.mistakes.vacuity import assumptions
 from everyway.explorer.provenance.provenance import Provenance
@@ -100,7 +102,7 @@ def outcomes(report):
 @engines
 @pytest.mark.parametrize("reply", ["stay", "become", "stay and answer"])
 def test_an_answered_heartbeat_resets_the_timeout(engine, reply):
-    report = check(Office(reply), engine=engine)
+    report = one_search(Office(reply), engine=engine)
     assert outcomes(report) == [Outcome.HOLDS, Outcome.VIOLATED]
     *others, reset = assumptions(report.findings)
     assert others == ([] if reply == "stay and answer" else [POLL_WITHHELD])
@@ -108,13 +110,13 @@ def test_an_answered_heartbeat_resets_the_timeout(engine, reply):
 
 
 def test_the_timeout_fires_once_the_leader_has_crashed():
-    assert check(Office(), "keeps its office", crashes=1).verdicts[0].length == 2
+    assert one_search(Office(), "keeps its office", crashes=1).verdicts[0].length == 2
 
 
 @engines
 @pytest.mark.parametrize("reply", ["send", "answer"])
 def test_a_mere_reply_does_not_reset_it_and_the_trace_says_so(engine, reply):
-    report = check(Office(reply), engine=engine)
+    report = one_search(Office(reply), engine=engine)
     assert outcomes(report) == [Outcome.VIOLATED, Outcome.HOLDS]
     step = report.trace(report["keeps its office"]).steps[-1]
     assert step.note == "timeout: a mere reply to beat from leader does not reset it"
@@ -122,7 +124,7 @@ def test_a_mere_reply_does_not_reset_it_and_the_trace_says_so(engine, reply):
 
 def test_a_mere_reply_to_a_heartbeat_on_a_timer_is_named_too():
     nodes = Automaton(((0, "timeout", 0, "B!x"),)), awaiting("A", (0, "x", REPLY, "A!y"), (0, "timeout", 1))
-    report = check(Automata(nodes), never(lambda world: world["B"].phase == 1, name="takes over"))
+    report = one_search(Automata(nodes), never(lambda world: world["B"].phase == 1, name="takes over"))
     assert (
         report.trace(report.verdicts[0]).steps[-1].note
         == "timeout: a mere reply to x from A does not reset it"
@@ -131,7 +133,7 @@ def test_a_mere_reply_to_a_heartbeat_on_a_timer_is_named_too():
 
 
 def test_on_a_set_network_the_trace_says_that_repeated_messages_do_not_count():
-    report = check(Office(), "keeps its office", network="set")
+    report = one_search(Office(), "keeps its office", network="set")
     step = report.trace(report.verdicts[0]).steps[-1]
     assert step.note == "timeout: repeating beat from leader does not reset it"
 
@@ -165,9 +167,9 @@ def test_an_older_checkpoint_restarts_if_it_has_found_a_livelock(tmp_path, monke
     with monkeypatch.context() as older:
         older.setattr(TableSearch, "_reset", stop_in_the_second_pass)
         older.setattr(Provenance, "of", lambda *given, of=Provenance.of: evolve(of(*given), revision=2))
-        check(*subject, checkpoints=tmp_path, limits=Limits(max_states=max_states))
+        explore(Check.of(*subject, max_states=max_states), checkpoints=tmp_path)
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
-        report = check(*subject, checkpoints=tmp_path, resumes=True)
-    assert report.outcome is Outcome.HOLDS
-    assert ("an answered heartbeat did not reset" in report.statistics.checkpoint_error) is restarts
+        search = explore(Check.of(*subject), checkpoints=tmp_path, resumes=True)
+    assert [verdict.outcome for verdict in search.verdicts()] == [Outcome.HOLDS]
+    assert ("an answered heartbeat did not reset" in search.statistics.checkpoint_error) is restarts

@@ -5,6 +5,7 @@ from fractions import Fraction
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -168,8 +169,8 @@ def lease(renewal):
     ],
 )
 def test_a_lease_survives_the_losses_that_fit_into_it(renewal, survived):
-    assert check(lease(renewal), expired, losses=survived).outcome is Outcome.HOLDS
-    assert check(lease(renewal), expired, losses=survived + 1).outcome is Outcome.VIOLATED
+    assert one_search(lease(renewal), expired, losses=survived).outcome is Outcome.HOLDS
+    assert one_search(lease(renewal), expired, losses=survived + 1).outcome is Outcome.VIOLATED
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ import itertools
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Faults,
@@ -64,7 +65,7 @@ def test_replace_keeps_the_other_settings():
 
 @pytest.mark.parametrize(("wipes", "outcome"), [(0, "holds"), (1, "violated")])
 def test_a_wipe_restarts_the_timers_of_its_node(wipes, outcome):
-    assert check(Alarms(), ring_in_order, wipes=wipes).outcome.value == outcome
+    assert one_search(Alarms(), ring_in_order, wipes=wipes).outcome.value == outcome
 
 
 @pytest.mark.parametrize("targets", [(), ("C",), ("P2",), ("C", "P3"), ("participant",)])

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     Kind,
@@ -104,7 +105,7 @@ def first_worker_stays(world):
 
 @ENGINES
 def test_the_heartbeats_of_one_worker_do_not_hide_the_death_of_another(engine):
-    report = check(cluster(Monitor), [the_dead_are_removed, the_living_stay], crashes=1, engine=engine)
+    report = one_search(cluster(Monitor), [the_dead_are_removed, the_living_stay], crashes=1, engine=engine)
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.HOLDS, Outcome.HOLDS]
 
 
@@ -114,7 +115,7 @@ def test_the_heartbeats_of_one_worker_do_not_hide_the_death_of_another(engine):
 @pytest.mark.parametrize("faults", [{"crashes": 2}, {"partitions": 1}, {"premature": 1}], ids=str)
 def test_they_behave_like_one_method_for_each_peer(faults, options):
     def result(monitor):
-        report = check(cluster(monitor), [the_living_stay, nobody_is_removed], **faults, **options)
+        report = one_search(cluster(monitor), [the_living_stay, nobody_is_removed], **faults, **options)
         return report.statistics.states, [(one.outcome, one.length) for one in report.verdicts]
 
     assert result(Monitor) == result(MonitorByHand)
@@ -123,7 +124,7 @@ def test_they_behave_like_one_method_for_each_peer(faults, options):
 def test_symmetry_renames_the_timers():
     def result(symmetry):
         design = cluster(Monitor, interchangeable=lambda self: [WORKERS])
-        report = check(design, [the_living_stay, nobody_is_removed], crashes=2, symmetry=symmetry)
+        report = one_search(design, [the_living_stay, nobody_is_removed], crashes=2, symmetry=symmetry)
         return report.statistics.states, [verdict.outcome for verdict in report.verdicts]
 
     outcomes = [Outcome.HOLDS, Outcome.VIOLATED]
@@ -137,7 +138,7 @@ def test_two_timers_for_the_same_peer_both_fire(engine):
         def ask(self, worker):
             return self.send(worker, Probe())
 
-    report = check(cluster(Probing), nobody_is_removed, crashes=1, engine=engine)
+    report = one_search(cluster(Probing), nobody_is_removed, crashes=1, engine=engine)
     handlers = {action.handler for action in report.statistics.action_counts if action.kind is Kind.TIMEOUT}
     assert (report.outcome, handlers) == (Outcome.VIOLATED, {"ask", "expire"})
 
@@ -163,7 +164,7 @@ def test_the_peers_may_come_from_a_variable(engine):
         lambda world: all(world.alive[n] == world.is_up(n) for n in WORKERS), name="exact"
     )
     design = cluster(Reaper, Holder, variables=lambda self: {"alive": each(WORKERS, True)})
-    assert check(design, exact, crashes=1, engine=engine).outcome is Outcome.HOLDS
+    assert one_search(design, exact, crashes=1, engine=engine).outcome is Outcome.HOLDS
 
 
 def test_an_optional_argument_keeps_its_default():
@@ -176,7 +177,7 @@ def test_an_optional_argument_keeps_its_default():
             return self.become(reason=reason)
 
     known = always(lambda world: world["monitor"].reason in ("", "silence"), name="known")
-    assert check(cluster(Stopper), known, crashes=2).outcome is Outcome.HOLDS
+    assert one_search(cluster(Stopper), known, crashes=2).outcome is Outcome.HOLDS
 
 
 def test_an_argument_without_awaiting_is_refused_with_advice():
@@ -210,7 +211,7 @@ def test_a_stored_schedule_names_the_peer(monitor, labels):
 
 @pytest.mark.parametrize("fault", ["crashes", "premature"])
 def test_a_run_names_the_peer(fault):
-    report = check(cluster(Monitor), first_worker_stays, **{fault: 1})
+    report = one_search(cluster(Monitor), first_worker_stays, **{fault: 1})
     step = report.trace(report.verdicts[0]).steps[-1]
     assert (step.action.about, step.action.label) == ("W1", "expire W1")
 
@@ -271,5 +272,6 @@ def test_the_prover_does_not_ignore_these_timers():
     pytest.importorskip("z3")
     with pytest.raises(NotProved, match="cannot read"):
         assert_proved(
-            cluster(Monitor), always(lambda world: len(world["monitor"].listed) <= 2, name="at most two")
+            cluster(Monitor, may_be_unused=(Probe,)),
+            always(lambda world: len(world["monitor"].listed) <= 2, name="at most two"),
         )

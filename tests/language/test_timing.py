@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 from attrs import frozen
+from testkit.one_search import one_search
 
 from everyway import (
     LATER,
@@ -19,7 +20,6 @@ from everyway import (
     UsageError,
     always,
     at_most,
-    check,
     choice,
     never,
     on,
@@ -82,7 +82,7 @@ class Pings(Protocol):
 
 
 def outcome(protocol: Protocol, prop: Any, timing: Timing, **options: Any) -> Outcome:
-    return check(protocol, prop, timing=timing, **options).verdicts[0].outcome
+    return one_search(protocol, prop, timing=timing, **options).verdicts[0].outcome
 
 
 @never
@@ -118,7 +118,9 @@ def test_a_deferred_message_does_not_stop_time_and_is_handled_as_soon_as_possibl
     def shut(time_limit: str) -> Timing:
         return Timing("1..10ms", timeouts={"R": "30ms", "S": time_limit})
 
-    report = check(closed, possible(lambda world: world["R"].heard == 1, name="heard"), timing=shut("90ms"))
+    report = one_search(
+        closed, possible(lambda world: world["R"].heard == 1, name="heard"), timing=shut("90ms")
+    )
     assert report["heard"].times[-1] == Fraction(30, 1000)
 
     @never

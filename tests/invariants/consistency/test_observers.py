@@ -4,6 +4,7 @@ import pytest
 from attrs import frozen
 from hypothesis import strategies as st
 from testkit.marks import slow_cases
+from testkit.one_search import one_search
 from testkit.random_cases import tried
 
 from everyway import (
@@ -13,7 +14,6 @@ from everyway import (
     NodeId,
     Outcome,
     Protocol,
-    check,
     choice,
     eventually_always,
     on,
@@ -223,13 +223,13 @@ class Store(Protocol):
 
 @pytest.mark.parametrize("engine", ["auto", *slow_cases("reference")])
 def test_one_server_is_linearizable(engine):
-    report = check(Store(has_replica=False, writes=2), engine=engine)
+    report = one_search(Store(has_replica=False, writes=2), engine=engine)
     assert report.outcome is Outcome.HOLDS
 
 
 @pytest.mark.parametrize("engine", ["auto", *slow_cases("reference")])
 def test_a_replica_that_lags_is_sequentially_consistent_but_not_linearizable(engine):
-    report = check(Store(), engine=engine)
+    report = one_search(Store(), engine=engine)
     verdict = report["linearizable"]
     assert verdict.outcome is Outcome.VIOLATED
     assert verdict.broken.reason == "reader's read() returned 0, but a single copy would have returned 1"
@@ -241,20 +241,20 @@ def test_a_replica_that_lags_is_sequentially_consistent_but_not_linearizable(eng
 
 
 def test_copies_that_overtake_each_other_are_not_even_sequentially_consistent():
-    report = check(Store(writes=2))
+    report = one_search(Store(writes=2))
     assert report["sequentially consistent"].outcome is Outcome.VIOLATED
 
 
 def test_a_reader_of_a_replica_reads_monotonically_only_if_copies_keep_their_order():
     promise = keeps_guarantee(monotonic_reads, "whole")
-    assert check(Store(writes=2), [promise], network="fifo").outcome is Outcome.HOLDS
-    (verdict,) = check(Store(writes=2), [promise]).verdicts
+    assert one_search(Store(writes=2), [promise], network="fifo").outcome is Outcome.HOLDS
+    (verdict,) = one_search(Store(writes=2), [promise]).verdicts
     assert verdict.broken.reason == "reader: read() → 1 comes after reader: read() → 2, but is older"
     assert verdict.property.name == "monotonic reads"
 
 
 def test_ever_seen_records_every_written_value():
-    seen = check(Store(writes=2), [], faults=None)
+    seen = one_search(Store(writes=2), [], faults=None)
     assert seen.statistics.values["observer written"] == 3
 
 
@@ -269,7 +269,8 @@ def test_recording_without_time_gives_fewer_states():
             return {"whole": Recording(calls, keeps_time=False)}
 
     timed, untimed = (
-        check(kind(writes=2), [is_sequentially_consistent(Register(0), "whole")]) for kind in (Timed, Untimed)
+        one_search(kind(writes=2), [is_sequentially_consistent(Register(0), "whole")])
+        for kind in (Timed, Untimed)
     )
     assert timed.outcome is untimed.outcome is Outcome.VIOLATED
     assert untimed.statistics.states < timed.statistics.states / 4
@@ -278,7 +279,7 @@ def test_recording_without_time_gives_fewer_states():
 @pytest.mark.parametrize(("network", "outcome"), [("fifo", Outcome.HOLDS), ("bag", Outcome.VIOLATED)])
 def test_replicas_converge_if_copies_arrive_in_order(network, outcome):
     same = eventually_always(converged(lambda node: getattr(node, "value", None)), name="converges")
-    report = check(Store(writes=2), [same], network=network)
+    report = one_search(Store(writes=2), [same], network=network)
     assert report.outcome is outcome
     if outcome is Outcome.VIOLATED:
         assert report.verdicts[0].broken.reason == "primary holds 2, replica holds 1"
