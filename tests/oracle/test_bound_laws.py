@@ -19,7 +19,9 @@ def passes(case):
 @pytest.mark.parametrize("seed", BROKEN_ONLY_BEYOND)
 def test_a_design_that_breaks_only_beyond_its_bound_is_undecided(seed):
     case = random_bounded_case(seed)
-    assert case.check_within(case.limit, is_own=case.has_own_boundary).verdicts[0].outcome is Outcome.UNKNOWN
+    verdict = case.check_within(case.limit, is_own=case.has_own_boundary).verdicts[0]
+    assert verdict.outcome is Outcome.UNKNOWN
+    assert "may_be_unused" not in verdict.why, "a dead part hides the rule of the bound"
 
 
 @pytest.mark.campaign

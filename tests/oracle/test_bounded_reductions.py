@@ -7,6 +7,7 @@ import attrs
 import pytest
 from attrs import frozen
 from reducible_systems import collect, node_state, node_step, random_system
+from testkit.one_search import one_search
 from testkit.random_cases import CAMPAIGN, assert_few_skips
 
 from everyway import (
@@ -207,20 +208,22 @@ def test_it_has_the_verdict_of_the_table_engine(kind, predicate, timeouts, outco
     assert (BEYOND if verdict.undecided_by is BEYOND else verdict.outcome) is outcome
 
 
-def test_a_timer_that_the_bound_keeps_waiting_prevents_a_pass():
+def test_a_timer_that_the_bound_keeps_waiting_prevents_a_pass(monkeypatch):
+    monkeypatch.setattr("everyway.language.semantics.timeouts.numbered_cycles.STEPS_FOR_TIMEOUT", 100)
+
     class WithIdleLog(Clocks):
         def nodes(self):
             return super().nodes() | {"idle": Log()}
 
     promise = never(lambda world: world["idle"].has_flushed, name="flushed")
-    report = check(WithIdleLog(), promise, bound="Clock.count=2", reduce=True)
+    report = one_search(WithIdleLog(), promise, bound="Clock.count=2", reduce=True)
     [verdict] = ReducedSearch(report.system, [promise]).run().verdicts()
     assert (report.outcome, verdict.outcome) == (Outcome.VIOLATED, Outcome.UNKNOWN)
     assert verdict.why == "the reduced run needs an early timeout or a step beyond the bound"
 
 
 def test_any_number_of_duplicates_is_decided_and_the_bound_is_stated():
-    report = check(Clocks(), nothing_invented, bound="Clock.count=2", duplicates="any", reduce=True)
+    report = one_search(Clocks(), nothing_invented, bound="Clock.count=2", duplicates="any", reduce=True)
     assert (report.outcome, report.statistics.engine) == (Outcome.HOLDS, "reduced")
     assert "search-bounded" in [finding.code for finding in report.assumptions]
 

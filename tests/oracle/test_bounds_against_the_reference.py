@@ -7,7 +7,7 @@ from collections import deque
 import pytest
 from attrs import evolve, frozen
 from testkit.planning import keep_stages
-from testkit.random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN, campaign_except
 from testkit.unread_counters import is_unfollowed
 
 from everyway import (
@@ -80,6 +80,7 @@ class Counter(Node):
 
 @frozen
 class Counters(Protocol):
+    may_be_unused = ("act", "expire", "note", Number)
     seed: int
 
     def nodes(self):
@@ -148,12 +149,12 @@ def test_a_single_check_within_a_bound(seed, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(6, 400))
+@pytest.mark.parametrize("seed", campaign_except(range(400), 1, 2, 3, 4, 5))
 def test_a_pass_with_late_timeouts_covers_the_runs_of_a_wider_bound_that_stay_within_it(seed):
     """A timer that one bound keeps waiting may fire within a wider one."""
     model = Counters(seed)
     if check(model, "safe", crashes=0, bound=BOUND).outcome is Outcome.HOLDS:
-        wider = check(model, "safe", crashes=0, bound={"Counter.count": LIMIT + 2}).system
+        wider = Check.of(model, "safe", crashes=0, bound={"Counter.count": LIMIT + 2}).system
         assert all(map(model.is_safe, visit(wider, list(wider.initial()), LIMIT)))
 
 
@@ -270,6 +271,7 @@ def batch_size(seed):
 
 @frozen
 class Batches(Protocol):
+    may_be_unused = ("give_up",)
     seed: int
 
     def nodes(self):

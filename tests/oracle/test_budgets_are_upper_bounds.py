@@ -12,6 +12,7 @@ from attrs import evolve, frozen
 from hypothesis import strategies as st
 from testkit.generated_systems import Case, Ping, Reply, Rule, Script, Scripted, Sending, cases
 from testkit.naive import Model, Space
+from testkit.one_search import one_search
 from testkit.random_cases import CAMPAIGN, tried
 
 from everyway import (
@@ -25,7 +26,6 @@ from everyway import (
     Protocol,
     Timeouts,
     at_most,
-    check,
     choice,
     durable,
     never,
@@ -236,5 +236,7 @@ class Chain(Protocol):
 def test_retries_towards_a_crashed_node_do_not_hold_back_a_late_timeout(api, engine):
     gives_up = never(lambda world: world["client"].gave_up, name="gives up")
     for restarts in (0, 1, 2):
-        verdict = check(Chain(api), gives_up, crashes="1:db", restarts=restarts, engine=engine)["gives up"]
+        verdict = one_search(Chain(api), gives_up, crashes="1:db", restarts=restarts, engine=engine)[
+            "gives up"
+        ]
         assert verdict.outcome is Outcome.VIOLATED

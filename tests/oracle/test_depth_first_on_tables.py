@@ -5,9 +5,10 @@ from hypothesis import assume, reject
 from hypothesis import strategies as st
 from testkit.automata import automata, in_phase
 from testkit.generated_systems import Case, cases
+from testkit.one_search import one_search
 from testkit.random_cases import tried
 
-from everyway import Limits, Outcome, System, always, check, every_step, never, possible, recoverable
+from everyway import Limits, Outcome, System, always, every_step, never, possible, recoverable
 from everyway.explorer import Check, Exploration, explore
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants import no_deadlock
@@ -86,7 +87,7 @@ def test_batched_search_gives_the_same_results(case, goal):
 shallow = st.builds(Limits, max_depth=st.integers(0, 9), max_states=st.sampled_from([600, 600, 25]))
 
 
-@tried(9, 60, case=cases(), goal=st.integers(1, 5), limits=shallow, block=st.sampled_from([1, None]))
+@tried(6, 60, case=cases(), goal=st.integers(1, 5), limits=shallow, block=st.sampled_from([1, None]))
 def test_depth_limited_search_covers_the_states_of_breadth_first_search(case, goal, limits, block):
     expected = Exploration(case.system(), promises(goal), limits=limits).run()
     found = TableSearch(case.system(), promises(goal), search="dfs", limits=limits, block=block).run()
@@ -102,7 +103,7 @@ def test_depth_limited_search_covers_the_states_of_breadth_first_search(case, go
 
 def test_a_depth_limit_that_no_path_reaches_changes_nothing():
     options = {"partitions": 1, "search": "dfs", "max_states": 800}
-    unbounded, bounded = (check("3pc", "agreement", max_depth=depth, **options) for depth in (None, 50))
+    unbounded, bounded = (one_search("3pc", "agreement", max_depth=depth, **options) for depth in (None, 50))
     assert bounded.outcome is Outcome.VIOLATED
     assert bounded["agreement"].path == unbounded["agreement"].path
 

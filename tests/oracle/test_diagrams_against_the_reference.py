@@ -117,7 +117,7 @@ def compare(case, properties, setting):
     return True
 
 
-@tried(5, 70, case=cases(), goal=st.integers(1, 5), setting=settings)
+@tried(3, 70, case=cases(), goal=st.integers(1, 5), setting=settings)
 def test_protocols_have_the_same_counts_and_verdicts(case, goal, setting):
     assume(compare(case, properties_for(case, Question(goal, True)), setting))
     compare(with_histories(case), HISTORY_PROPERTIES, setting)

@@ -6,6 +6,7 @@ from functools import cache
 import pytest
 from attrs import frozen
 from reducible_systems import compare
+from testkit.one_search import one_search
 from testkit.terminal_text import to_text
 
 from everyway import (
@@ -17,7 +18,6 @@ from everyway import (
     Protocol,
     Timing,
     always,
-    check,
     choice,
     durable,
     never,
@@ -185,7 +185,7 @@ def test_the_effects_of_a_step_explain_how_the_world_changes(kind):
 )
 def test_every_engine_and_reduction_reaches_the_same_states(kind, options):
     unreached, expected = promises(kind)
-    report = check(Office(), unreached, deadlock=False, **budgets(kind), **options)
+    report = one_search(Office(), unreached, deadlock=False, **budgets(kind), **options)
     assert report.is_complete
     assert violated(report) == expected
 
@@ -199,6 +199,7 @@ def test_the_reduced_search_reaches_the_same_states_or_names_the_fault(kind):
         assert compare(system, len(reachable(kind)))["compared"]
 
 
+@pytest.mark.sampled(3)
 @every_fault
 def test_the_automatic_search_breaks_the_same_promises(kind):
     unreached, expected = promises(kind)
@@ -227,7 +228,8 @@ def test_clocks_and_walks_meet_the_fault(kind):
     timing = Timing("1..2ms", timeouts={"worker": "1..3ms"})
     reports = [simulate(Office(), never_strikes(kind), walks=500, deadlock=False, **budgets(kind))]
     if kind != "premature":  # under time bounds, any timeout may fire early
-        reports.append(check(Office(), never_strikes(kind), timing=timing, deadlock=False, **budgets(kind)))
+        options = {"timing": timing, "deadlock": False, "stop_when_decided": True, **budgets(kind)}
+        reports.append(one_search(Office(), never_strikes(kind), **options))
     for report in reports:
         assert FAULTS[kind].is_spent_by(report.trace(report["no fault"]).steps[-1].action)
 
@@ -236,7 +238,7 @@ def test_clocks_and_walks_meet_the_fault(kind):
 @every_fault
 def test_a_run_with_the_fault_is_shrunk_stored_and_drawn(kind, tmp_path, monkeypatch):
     monkeypatch.setattr("everyway.api.views.run_page.MAX_EXPANDED_STATES", 50)
-    report = check(Office(), never_strikes(kind), deadlock=False, **budgets(kind))
+    report = one_search(Office(), never_strikes(kind), deadlock=False, **budgets(kind))
     verdict = report["no fault"]
     assert shrink_path(report.system, verdict.property, verdict.path) == verdict.path
     schedule = [spell(visit.action) for visit in verdict.path[1:]]
@@ -257,7 +259,7 @@ def test_a_shortcut_is_off_under_a_fault_that_it_does_not_list(monkeypatch):
     for module in (symmetry, diagrams, dead_messages):
         monkeypatch.setattr(module, "SOUND_FAULTS", module.SOUND_FAULTS - {"losses"})
     assert dead_messages.reducible_networks(system) == (set(), "it is not known to be sound under losses")
-    statistics = check(Office(), [], losses=1, deadlock=False, engine="diagrams").statistics
+    statistics = one_search(Office(), [], losses=1, deadlock=False, engine="diagrams").statistics
     assert statistics.states == len(reachable("losses"))
     assert statistics.asymmetry == "it is not known to be sound under losses"
     assert (

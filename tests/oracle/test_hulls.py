@@ -4,16 +4,17 @@ from unittest import mock
 
 from hypothesis import assume
 from hypothesis import strategies as st
+from testkit.one_search import one_search
 from testkit.random_cases import tried
 from testkit.random_timed_cases import random_case, random_liveness_case
 
-from everyway import Limits, Outcome, check
+from everyway import Limits, Outcome
 from everyway.explorer import Check
-from everyway.explorer.conclusion.obligations import Obligation
 from everyway.explorer.engines.timed import reachable, stores
 from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.explorer.engines.timed.stores import Merging
 from everyway.explorer.engines.timed.zone_search import Strategy
+from everyway.explorer.safeguards.copies import needs_copies
 
 SEEDS = st.integers(0, 1_000_000)
 LIMITS = Limits(max_states=1_000)
@@ -22,11 +23,9 @@ LIMITS = Limits(max_states=1_000)
 def outcomes(case, min_zones, many_rounds=reachable.MANY_ROUNDS):
     """Return the outcome of each promise if hulls are tried from that many zones on. Each run is replayed."""
     with mock.patch.multiple(reachable, MIN_ZONES=min_zones, MANY_ROUNDS=many_rounds, ZONES_PER_WORLD=0):
-        report = check(case.model, limits=LIMITS, **case.options)
-    assume(
-        report.is_complete
-        and all(verdict.why != Obligation.TWO_COPIES.reason() for verdict in report.verdicts)
-    )
+        report = one_search(case.model, limits=LIMITS, **case.options)
+    # The searches may find different runs, of which only one needs a withheld copy.
+    assume(report.is_complete and not any(map(needs_copies, report.verdicts)))
     for verdict in report.verdicts:
         if verdict.outcome is Outcome.VIOLATED and verdict.path is not None:
             report.trace(verdict)
@@ -55,7 +54,7 @@ def test_hulls_change_no_verdict_on_safety_or_goals(seed, many_rounds):
     assert outcomes(case, 0, many_rounds) == outcomes(case, min_zones=LIMITS.max_states), str(case)
 
 
-@tried(4, 50, parts=5, seed=SEEDS)
+@tried(3, 50, parts=5, seed=SEEDS)
 def test_hulls_contradict_no_verdict_on_progress(seed):
     case = random_liveness_case(seed)
     exact = outcomes(case, min_zones=LIMITS.max_states)

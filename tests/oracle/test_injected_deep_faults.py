@@ -7,6 +7,7 @@ before then, so the audit must reach the last phase with its budgets unspent.
 import pytest
 from attrs import frozen
 from testkit.injected_faults import fault
+from testkit.one_search import one_search
 
 from everyway import (
     Message,
@@ -169,6 +170,6 @@ CASES = [
 def test_the_audit_notices_a_fault_that_hides_a_deep_bug(injected, faults, mistake):
     promise = always(lambda world: world["A"].mistake != mistake, name="no mistake")
     options = {"network": "fifo", "reduce": True, "deadlock": False, **faults}
-    assert check(Voting(), promise, **options).outcome is Outcome.VIOLATED
+    assert one_search(Voting(), promise, **options).outcome is Outcome.VIOLATED
     with injected.injected():
         assert check(Voting(), promise, **options).stopped_by == "audit"

@@ -3,6 +3,8 @@
 They must reach the same node states, apart from the limits in ``docs/how-to/timeouts.md``.
 """
 
+from functools import cache
+
 import pytest
 from attrs import evolve, frozen
 from testkit.random_cases import CAMPAIGN
@@ -98,6 +100,7 @@ def reached_without_clocks(model, timeouts="late"):
     return set(map(histories, Exploration(System(model, timeouts=timeouts), []).run().states))
 
 
+@cache
 def reached_with_clocks(model):
     """Return the node states of the timed runs within the limits, and those of all timed runs."""
     system = System(model, timeouts="early", observers={"burst": Burst()})

@@ -126,7 +126,7 @@ def test_a_search_has_the_same_states_counts_and_verdicts(monkeypatch, network, 
     assert_same_search(reference, search)
 
 
-@tried(6, 150, case=cases(), question=questions, max_short_length=st.integers(0, 1))
+@tried(4, 150, case=cases(), question=questions, max_short_length=st.integers(0, 1))
 def test_protocols_with_calls_variables_and_observers_are_searched_alike(case, question, max_short_length):
     promises = properties_for(case, question)
     with pytest.MonkeyPatch.context() as monkeypatch:

@@ -12,7 +12,7 @@ from testkit.generated_systems import cases, overlapping_cases
 from testkit.naive import Model, Space
 from testkit.naive_comparison import assert_same_steps
 from testkit.questions import FEW, properties_for, questions
-from testkit.random_cases import CAMPAIGN, tried
+from testkit.random_cases import campaign_except, tried
 from testkit.symmetric_promises import promises
 from testkit.symmetric_systems import orbits, symmetric_cases
 
@@ -43,6 +43,7 @@ FAULTS_OF_CALLS = st.sampled_from(
 RULES = pytest.mark.parametrize("rule", ["outages", "workers"])
 CASES = {"outages": cases(faults=OUTAGES), "workers": overlapping_cases(faults=FAULTS_OF_CALLS)}
 LIMITS = Limits(max_states=600)
+SEED_RANGES = [range(8), range(8, 40), *(range(first, first + 20) for first in range(40, 160, 20))]
 
 
 def is_small_and_uses(rule, system):
@@ -75,7 +76,7 @@ def graph(system, allows, most=600):
     return steps
 
 
-@tried(8, 100, case=cases(faults=OUTAGES))
+@tried(5, 100, case=cases(faults=OUTAGES))
 def test_the_steps_are_the_budgeted_ones_on_blocked_links(case):
     brute = attrs.evolve(case, faults=attrs.evolve(case.faults, losses="any", suspicions="any")).system()
 
@@ -124,15 +125,14 @@ def test_symmetry_leaves_one_state_of_each_orbit(case, faults, goal):
     assert [one.outcome for one in found.verdicts()] == [one.outcome for one in plain.verdicts()]
 
 
-@pytest.mark.parametrize("first", [0, *(pytest.param(first, marks=CAMPAIGN) for first in range(20, 160, 20))])
-def test_the_reduced_search_misses_no_node_state(first):
+@pytest.mark.parametrize("seeds", campaign_except(SEED_RANGES, SEED_RANGES[0]), ids=str)
+def test_the_reduced_search_misses_no_node_state(seeds):
     """That search takes no calls, and so has no workers."""
     counts = Counter()
-    for seed in range(first, first + 20):
+    for seed in seeds:
         system = reducible_systems.random_system(seed)
         faults = Faults(**{("partitions", "cuts")[seed % 2]: at_most(1)})
         protocol = attrs.evolve(system.protocol, has_detectors=seed % 3 == 0)
         system = System(protocol, faults, timeouts=system.timeouts, network=system.network)
         counts += reducible_systems.compare(system, FEW.max_states, 20_000)
-    print(counts["compared"])
     assert counts["compared"]

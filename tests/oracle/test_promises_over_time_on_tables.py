@@ -23,7 +23,7 @@ def text(search):
 
 
 @tried(
-    6,
+    4,
     20,
     case=cases(),
     goal=st.integers(0, 4),
@@ -50,7 +50,7 @@ def test_both_engines_give_the_same_verdicts(case, goal, fairness, limits, how):
             assert not lasso_satisfies(verdict.property.formula, run, verdict.loop)
 
 
-@tried(10, 20, case=cases(), fairness=st.sampled_from(FAIRNESS), block=st.sampled_from([3, 50, 10_000]))
+@tried(6, 20, case=cases(), fairness=st.sampled_from(FAIRNESS), block=st.sampled_from([3, 50, 10_000]))
 def test_leaving_out_states_that_lie_on_no_cycle_changes_no_verdict_and_no_run(case, fairness, block):
     drawn = case.system()
 

@@ -6,18 +6,19 @@ from unittest import mock
 import pytest
 from attrs import evolve
 from testkit.integer_time import IntegerTime, TooManyStatesError
+from testkit.one_search import one_search
 from testkit.random_cases import CAMPAIGN, assert_few_skips
 from testkit.random_timed_cases import random_case, random_extended_case
 from testkit.timed_cases import Bounds
 
-from everyway import Limits, Outcome, check
+from everyway import Limits, Outcome
 from everyway.answer import remedies
 from everyway.language.time.rules import Rule
 
 
 def remedies_of(case):
     """Yield each remedy of a case, with its report and the name of its promise."""
-    report = check(case.model, limits=Limits(max_states=400), **case.options)
+    report = one_search(case.model, limits=Limits(max_states=400), **case.options)
     for name in case.promises:
         if (verdict := report[name]).outcome is Outcome.VIOLATED and verdict.path is not None:
             with mock.patch.multiple(remedies, REMEDY_WORK=0.6, CHECK_WORK=0.4):
@@ -53,9 +54,17 @@ def in_whole_seconds(case, remedy, rule):
     return evolve(case, handlers=tuple(handlers))
 
 
+def with_dead_parts_allowed(case):
+    """List all parts of a random design in ``may_be_unused``, because no remedy is offered beside a dead part."""
+    handlers = [handler.name for handler in case.handlers]
+    messages = [handler.trigger for handler in case.handlers if not handler.trigger.islower()]
+    return evolve(case, may_be_unused=tuple(dict.fromkeys([*handlers, *messages, *case.promises])))
+
+
 def confirm_remedies(seed):
     """Check each remedy of a random case, and yield whether the oracle with integer time has skipped it."""
     case = evolve((random_case, random_extended_case)[seed % 2](seed), copies=1)
+    case = with_dead_parts_allowed(case)
     for report, name, remedy in remedies_of(case):
         repaired, options = None, case.options
         if remedy.kind == "deadline":
@@ -71,7 +80,7 @@ def confirm_remedies(seed):
             model = case.model
             options = {**options, "timing": evolve(timing, **{kind: [*getattr(timing, kind), *rules]})}
             repaired = in_whole_seconds(case, remedy, rules[0])
-        assert check(model, name, **options)[name].outcome is Outcome.HOLDS, (seed, remedy.text)
+        assert one_search(model, name, **options)[name].outcome is Outcome.HOLDS, (seed, remedy.text)
         try:
             holds = None if repaired is None else IntegerTime(repaired).holds(repaired.promises[name])
         except TooManyStatesError:

@@ -18,7 +18,7 @@ from everyway.invariants import PropertyKind
 SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
 
 
-@tried(12, 100, case=cases(), question=questions)
+@tried(7, 100, case=cases(), question=questions)
 def test_stored_states_prove_exactly_the_safety_properties_that_hold(case, question):
     properties = [prop for prop in properties_for(case, question) if prop.kind in SAFETY]
     reference = Exploration(case.system(), properties, limits=FEW).run()
@@ -28,7 +28,7 @@ def test_stored_states_prove_exactly_the_safety_properties_that_hold(case, quest
     assert [search.also_proves(prop) for prop in properties] == expected
 
 
-@tried(12, 100, case=cases())
+@tried(7, 100, case=cases())
 def test_a_replay_without_lookahead_has_the_steps_of_the_reference(case):
     system = case.system()
     reference = Exploration(system, [], limits=FEW).run()

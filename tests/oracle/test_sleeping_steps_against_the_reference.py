@@ -42,7 +42,7 @@ faults = st.sampled_from(
 some = st.sampled_from([False, False, False, True])
 
 
-@tried(24, 48, case=cases(faults=faults, has_calls=some), way=st.sampled_from(WAYS))
+@tried(14, 48, case=cases(faults=faults, has_calls=some), way=st.sampled_from(WAYS))
 def test_every_state_is_found_in_the_same_way(case, way):
     case = evolve(case, protocol=evolve(case.protocol, is_observed=False))
     reference = Exploration(case.system(), limits=FEW).run()

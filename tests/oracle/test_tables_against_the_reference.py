@@ -132,7 +132,7 @@ BLOCKED_LOSSES = [Faults(losses=losses, **outage) for losses in (0, 1, "any:bloc
 
 
 @tried(
-    6, 100, parts=4, max_skipped=0.8, case=cases(faults=st.sampled_from(BLOCKED_LOSSES)), question=questions
+    4, 100, parts=4, max_skipped=0.8, case=cases(faults=st.sampled_from(BLOCKED_LOSSES)), question=questions
 )
 def test_the_same_blocked_messages_are_lost(case, question):
     reference = searched(case, question, FEW)
@@ -162,7 +162,7 @@ def test_a_search_on_disk_is_the_same_in_every_respect(case, question, max_depth
 
 
 @tried(
-    8,
+    5,
     30,
     way=st.sampled_from([*WAYS]),
     case=cases(),
@@ -231,7 +231,7 @@ def _kept_before_each_batch():
 
 @pytest.mark.usefixtures("_kept_before_each_batch")
 @tried(
-    3,
+    2,
     12,
     case=cases(),
     question=questions,

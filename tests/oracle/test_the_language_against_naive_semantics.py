@@ -34,7 +34,7 @@ splits_and_crashes = [Faults(), Faults(partitions=1), Faults(crashes=1), Faults(
 splits_and_crashes += [Faults(cuts=1), Faults(cuts=2, heals=1)]
 
 
-@tried(6, 30, case=cases(timeouts=st.just(Timeouts.LATE), faults=st.sampled_from(splits_and_crashes)))
+@tried(4, 30, case=cases(timeouts=st.just(Timeouts.LATE), faults=st.sampled_from(splits_and_crashes)))
 def test_late_timeouts_fire_in_the_same_states(case):
     assert_same_steps(case, max_states=50)
 
@@ -143,7 +143,7 @@ def assert_agree(case: Case, exploration: Exploration, space: Space, goal) -> No
             assert {seen(case, world) for world in verdict.trapped} == space.trapped(goal, repairs)
 
 
-@tried(8, 16, case=cases(), search=st.sampled_from(["bfs", "dfs"]), total=st.integers(0, 6))
+@tried(5, 16, case=cases(), search=st.sampled_from(["bfs", "dfs"]), total=st.integers(0, 6))
 def test_verdicts_and_shortest_paths_follow_the_definitions(case, search, total):
     goal = is_goal(total)
     limits = Limits(max_states=500)

@@ -6,9 +6,10 @@ from collections import Counter
 import pytest
 from attrs import evolve, frozen
 from testkit.automata import REPLY, Automata, X, Y, automata, in_phase
+from testkit.one_search import one_search
 from testkit.random_cases import CAMPAIGN, SkippedCaseError, seeded
 
-from everyway import Kind, Observer, Outcome, always, check, eventually, never, recoverable
+from everyway import Kind, Observer, Outcome, always, eventually, never, recoverable
 from everyway.explorer import Check, Limits, explore
 from everyway.explorer.growth import pile_up
 from everyway.language.semantics.definition import UndeliverableCap
@@ -105,7 +106,7 @@ def test_no_verdict_contradicts_a_partial_search_of_the_plain_system(seed, monke
         always(lambda world: len(world.in_flight(counted)) < 5, name="counts messages"),
         always(lambda world: world.observer("losses").count < 2, name="counts losses"),
     ]
-    report = check(
+    report = one_search(
         Observed(system.protocol.members),
         rng.sample(promises, 2),
         faults=system.faults,

@@ -3,6 +3,7 @@
 import math
 
 import pytest
+from testkit.one_search import one_search
 from testkit.random_cases import CAMPAIGN
 from testkit.unread_counters import ALLOWED_ANSWERS, compare_twins, random_twins
 
@@ -23,7 +24,7 @@ pytestmark = pytest.mark.slow
 def test_the_search_alone_gives_the_verdict_of_the_finite_twin(seed, monkeypatch):
     monkeypatch.setattr(LoopSearch, "find", lambda *_: None)
     monkeypatch.setattr(WaitSearch, "_audit", lambda _: None)
-    [(_, holds, answer)] = compare_twins(*random_twins(seed))
+    [(_, holds, answer)] = compare_twins(*random_twins(seed), search=one_search)
     assert answer in ALLOWED_ANSWERS[holds]
 
 
@@ -33,7 +34,7 @@ def test_the_search_alone_gives_the_verdict_of_the_finite_twin(seed, monkeypatch
 def test_loops_and_a_heal_at_the_bound_give_the_verdict_of_the_finite_twin(seed, monkeypatch):
     monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination.HEAL_FIRST_WORK", math.inf)
     monkeypatch.setattr(WaitSearch, "_audit", lambda _: None)
-    [(_, holds, answer)] = compare_twins(*random_twins(seed, breaks_links=True))
+    [(_, holds, answer)] = compare_twins(*random_twins(seed, breaks_links=True), search=one_search)
     assert answer in ALLOWED_ANSWERS[holds]
 
 

@@ -6,10 +6,11 @@ from collections import Counter
 import pytest
 from attrs import frozen
 from reducible_systems import compare
+from testkit.one_search import one_search
 from testkit.random_cases import CAMPAIGN
 from testkit.stages import NAMES, Stage
 
-from everyway import Faults, Protocol, System, check, possible
+from everyway import Faults, Protocol, System, possible
 from everyway.explorer.mistakes.vacuity import assumptions
 
 MAX_STATES = 400
@@ -82,12 +83,12 @@ def test_a_finite_pipeline_loses_nothing_and_an_infinite_one_states_the_rule(see
     protocol = random_pipeline(seed)
     expected = states_without_the_rule(protocol, network == "fifo")
     if expected is None:
-        report = check(protocol, GOALS, network=network)
+        report = one_search(protocol, GOALS, network=network)
         assert report.is_complete
         assert [finding.code for finding in assumptions(report.findings)] == ["copy-withheld"]
         return
     for options in ({"engine": "reference"}, {}, {"reduce": True}):
-        report = check(protocol, GOALS, network=network, **options)
+        report = one_search(protocol, GOALS, network=network, **options)
         reached = {n for n, goal in enumerate(GOALS) if report[goal.name].outcome.value == "holds"}
         assert (reached, assumptions(report.findings)) == ({phases[-1] for phases, _ in expected}, ())
         assert "reduce" in options or report.statistics.states == len(expected)

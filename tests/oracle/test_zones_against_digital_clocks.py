@@ -13,7 +13,7 @@ from attrs import evolve
 from hypothesis import assume
 from hypothesis import strategies as st
 from testkit.generated_systems import Case, cases
-from testkit.random_cases import tried
+from testkit.random_cases import CAMPAIGN, tried
 
 from everyway import Faults, Limits, Network, System, Timeouts, always, at_most
 from everyway.explorer import Exploration
@@ -134,7 +134,7 @@ def test_covering_reaches_the_node_states_of_digital_clocks(case: Case, least_de
     assert all(search.recall(list(expected), [])[0])
 
 
-MODELS: list[tuple[str, dict[str, Any], Faults, Network, Timing]] = [
+MODELS = [
     (
         "as-noted",
         {},
@@ -144,10 +144,18 @@ MODELS: list[tuple[str, dict[str, Any], Faults, Network, Timing]] = [
     ),
     (
         "policy",
+        {"participants": 1},
+        Faults(crashes=at_most(1, "P1"), restarts=1),
+        Network.FIFO,
+        Timing("1..2s", timeouts={"participant": "4..5s", "coordinator": "3s"}),
+    ),
+    pytest.param(
+        "policy",
         {},
         Faults(crashes=at_most(1, "P2"), restarts=1),
         Network.FIFO,
         Timing("1..2s", timeouts={"participant": "4..5s", "coordinator": "3s"}),
+        marks=CAMPAIGN,
     ),
     *(
         (

@@ -18,7 +18,6 @@ from everyway import (
     Outcome,
     Protocol,
     always_eventually,
-    check,
     choice,
     durable,
     eventually,
@@ -31,6 +30,7 @@ from everyway import (
 )
 from everyway.testing import CounterexampleFound, assert_holds
 
+from .one_search import one_search
 from .unread_counters import answer_of
 
 PHASES = 3
@@ -157,6 +157,7 @@ def random_compared_twins(seed):
     class Comparers(Protocol):
         cap: float
         fairness = Fairness(restarts="weak")
+        may_be_unused = ("expire", "consider", "conclude", Question, Reply)
 
         def nodes(self):
             return {"a": Sender("b", of_a, cap=self.cap), "b": Receiver("a", of_b)}
@@ -179,9 +180,9 @@ def random_compared_twins(seed):
 
 
 def answer_and_length(model, twins, **options):
-    """Return ``answer_of`` a check or "error", and the length of its counterexample."""
+    """Return ``answer_of`` a search or "error", and the length of its counterexample."""
     try:
-        verdict = check(model, twins.promise, deadlock=False, **twins.faults, **options).verdicts[0]
+        verdict = one_search(model, twins.promise, deadlock=False, **twins.faults, **options).verdicts[0]
     except ModelError as error:
         if FAILURE not in str(error):
             raise

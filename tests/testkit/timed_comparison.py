@@ -15,10 +15,11 @@ from collections.abc import Iterator
 
 from attrs import astuple, evolve
 
-from everyway import Limits, Outcome, Verdict, World, check
+from everyway import Limits, Outcome, Verdict, World
 from everyway.explorer import Check
 from everyway.explorer.engines.timed.search import TimedSearch
 from testkit.integer_time import IntegerTime, TooManyStatesError
+from testkit.one_search import one_search
 from testkit.random_timed_cases import features_of, random_case, random_extended_case, random_liveness_case
 from testkit.timed_cases import PromiseSpec, TimedCase
 from testkit.timed_detectors import IntegerDetectors, random_detector_case
@@ -85,7 +86,7 @@ def describe_run(oracle: IntegerTime, target: int) -> str:
 
 
 def extended_differences(case: TimedCase, tally: Counter[str] | None = None) -> list[str]:
-    """Describe how ``check`` differs from the oracle, by the public API alone. Raises ``TooManyStatesError``.
+    """Describe how the verdicts of a search differ from the oracle. Raises ``TooManyStatesError``.
 
     A second check has promises that follow from the oracle's results: on the reachable views, and with each deadline
     on the other side of its border.
@@ -127,7 +128,7 @@ def deadlines_at_borders(oracle: IntegerTime) -> dict[str, PromiseSpec]:
 
 
 def verdict_differences(oracle: IntegerTime, tally: Counter[str] | None = None) -> Iterator[str]:
-    """Describe the verdicts of ``check`` that the oracle does not allow, and count all verdicts in ``tally``."""
+    """Describe the verdicts of a search that the oracle does not allow, and count all verdicts in ``tally``."""
     if oracle.withholds_copies and oracle.case.copies is None:
         # Without an explicit limit, the checker also searches with more copies than the oracle has.
         oracle = IntegerTime(evolve(oracle.case, copies=1))
@@ -136,7 +137,7 @@ def verdict_differences(oracle: IntegerTime, tally: Counter[str] | None = None) 
 
 def report_differences(oracle: IntegerTime, case: TimedCase, tally: Counter[str] | None) -> Iterator[str]:
     """Compare the verdicts and worst cases of one check. Its case may have other promises than the oracle's."""
-    report = check(case.model, limits=CHECK_LIMITS, **case.options)
+    report = one_search(case.model, limits=CHECK_LIMITS, **case.options)
     for name, promise in case.promises.items():
         verdict = report[name]
         expected = "holds" if oracle.holds(promise) else "violated"

@@ -187,7 +187,7 @@ def is_unfollowed(verdict):
 
 def answer_of(verdict):
     """Return "pass", "partial", "violated", "stall", "starved" or "undecided"."""
-    if is_unfollowed(verdict):
+    if verdict.is_partial or is_unfollowed(verdict):
         return "partial"
     if verdict.outcome is Outcome.UNKNOWN:
         return (
@@ -196,20 +196,21 @@ def answer_of(verdict):
     return "violated" if verdict.outcome is Outcome.VIOLATED else "pass"
 
 
-def compare_twins(finite, counting, promises, faults, counter="a.unread"):
+def compare_twins(finite, counting, promises, faults, counter="a.unread", *, search=check):
     """Yield for each promise its name, whether the finite model keeps it, and the answer with the counter.
 
-    The bound leaves room for the steps of the finite model's run, up to its loop.
+    The bound leaves room for the steps of the finite model's run, up to its loop. ``search`` is ``check``, or
+    ``one_search`` for a model that may have dead parts.
     """
     owner = counter.partition(".")[0]
     for promise in promises:
-        truth = check(finite, promise, deadlock=False, **faults).verdicts[0]
+        truth = search(finite, promise, deadlock=False, **faults).verdicts[0]
         if truth.outcome is Outcome.UNKNOWN:
             continue
         stem = (truth.path or ())[1:][: truth.loop]
         steps = sum(owner != "a" or visit.action.node == "a" for visit in stem)
         bound = {counter: max(MIN_BOUND, steps)}
-        verdict = check(counting, promise, deadlock=False, bound=bound, **faults).verdicts[0]
+        verdict = search(counting, promise, deadlock=False, bound=bound, **faults).verdicts[0]
         answer = answer_of(verdict)
         if answer == "starved" and not has_timeout_in_cycle(finite, faults):
             answer = "wrongly starved"
