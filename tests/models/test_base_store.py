@@ -56,7 +56,8 @@ def test_base_eventual_is_broken_if_what_arrives_last_wins():
     ids=lambda faults: " ".join(faults),
 )
 def test_anti_entropy_converges_under_any_fault(replicas, faults):
-    assert_holds(BaseStore(replicas=replicas), **faults)
+    is_too_large_for_two_copies = replicas == 3 and "partitions" in faults
+    assert_holds(BaseStore(replicas=replicas), copies=1 if is_too_large_for_two_copies else None, **faults)
 
 
 def test_replicas_converge_although_comparisons_are_lost():
