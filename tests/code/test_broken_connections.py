@@ -234,7 +234,7 @@ FAILED = {(result, sold) for result in ("silent", "broken") for sold in (0, 1)}
         ({"partitions": 1}, {*FAILED, ("refused", 0)}),
         ({"cuts": 1}, {*FAILED, ("refused", 0)}),
     ],
-    ids=str,
+    ids=lambda value: str(value) if isinstance(value, dict) else f"{len(value)} failures",
 )
 def test_a_failed_call_may_raise_or_time_out_and_a_refused_one_has_no_effect(faults, failures):
     assert ends(report, **faults) == {("sold", 1), *failures}
