@@ -86,7 +86,7 @@ def _mpi() -> Iterator[Executor]:
     try:
         from mpi4py import MPI  # type: ignore[import-not-found,unused-ignore]
         from mpi4py.futures import MPIPoolExecutor  # type: ignore[import-not-found,unused-ignore]
-    except ImportError:
+    except ImportError, RuntimeError:  # the second if mpi4py finds no MPI library
         raise UsageError(f"MPI is not installed: {install_command('mpi4py', 'mpich')}.") from None
     if MPI.COMM_WORLD.Get_size() < 2:
         raise UsageError(
