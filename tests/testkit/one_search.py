@@ -1,6 +1,8 @@
 """Calls ``decide``, for the tests of an engine or of the semantics. Their models are often partial on purpose."""
 
-from everyway import Report
+from attrs import evolve
+
+from everyway import Outcome, Report
 from everyway.explorer import Check
 from everyway.explorer.conclusion.single_check import findings_of
 from everyway.explorer.decide import decide
@@ -21,7 +23,9 @@ def one_search(subject, properties=None, **options):
     assert not decision.audit.difference, decision.audit.difference
     return Report(
         asked,
-        reported(decision.verdicts),
+        reported(
+            [evolve(one, outcome=Outcome.UNKNOWN) if one.is_partial else one for one in decision.verdicts]
+        ),
         search.statistics,
         search.is_complete,
         search.limit_description,
