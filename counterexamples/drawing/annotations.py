@@ -14,6 +14,8 @@ CONTINUATION_HEADING = "What happens next, for example:"
 def step_notes(trace: Trace) -> dict[int, str]:
     """Return the note of each step that pictures mark, by step number."""
     notes = {cause.step: _describe_cause(cause, trace) for cause in trace.root_causes}
+    for cause in trace.root_causes:
+        notes |= dict.fromkeys(cause.repeats, f"Needed too, like step {cause.step}.")
     split = split_notes(trace)
     notes = split | notes
     if trace.divergence and trace.divergence.note:

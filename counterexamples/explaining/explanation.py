@@ -134,14 +134,16 @@ def describe_cause(trace: Trace) -> str:
 def summarize_cause(trace: Trace) -> Iterator[tuple[str, list[str]]]:
     """Yield the section on the tested causes, if it says more than the steps do.
 
-    A design is meant to survive its faults. So a fault is only called needed, unless its effect is known.
+    A design is meant to survive its faults. So a fault is only called needed, unless its effect is known or the run
+    is timed and needs all its faults.
     """
     causes, faults = trace.root_causes, [step.number for step in trace.steps if step.is_fault]
     # A timed run may have more faults than are tested, so the others may be needed too.
     is_timed = any(step.time is not None for step in trace.steps)
-    if any(not cause.is_fault or cause.effect for cause in causes):
+    needs_all = [cause.step for cause in causes] == faults
+    if any(not cause.is_fault or cause.effect or (is_timed and needs_all) for cause in causes):
         yield "caused by", [describe_cause(trace)]
-    elif causes and not is_timed and [cause.step for cause in causes] != faults:
+    elif causes and not is_timed and not needs_all:
         yield "needs", [describe_cause(trace)]
 
 

@@ -78,7 +78,7 @@ function drawFoot() {
   const choosing = [[['1', '…', '9'], 'take another step'], [['Esc'], 'back to the run that was found']]
   const keys = [[['←', '→'], 'step'], ...(hasAlternatives() ? choosing : []), [['t'], 'light or dark']]
   $('foot').replaceChildren(...[
-    data.command && !data.isAbridged && el('p', {}, el('code', {}, data.command)),
+    data.command && !data.isAbridged && el('p', {}, el('code', {}, wordsOf(data.command))),
     el('p', { class: 'keys' }, keys.map(([pressed, meaning]) => el('span', {}, pressed.map((key, after) => [after > 0 && ' ', el('kbd', {}, key)]), ` ${meaning}`))),
     el('p', {}, `${data.about} All results apply under these conditions: ${data.bounds}.`)].filter(Boolean))
 }

@@ -162,8 +162,7 @@ function referralToCommand() {
     ? ['With time bounds, you cannot choose other steps.', 'This check looks for steps that would avoid the violation:']
     : ['To keep this file small, it has no alternative steps for this run.', 'This check has them:']
   if (!data.command) return [el('p', { class: 'small' }, lack)]
-  const words = data.command.split(' ').map((word, at) => [at > 0 && ' ', el('span', {}, word)])  // no line ends inside an option
-  return [el('p', { class: 'small' }, `${lack} ${offer}`), el('code', { class: 'command' }, words)]
+  return [el('p', { class: 'small' }, `${lack} ${offer}`), el('code', { class: 'command' }, wordsOf(data.command))]
 }
 
 function drawOptions(here) {
@@ -208,7 +207,7 @@ function drawDetail(visited, steps) {
   if (step?.source) parts.push(el('code', { class: 'source' }, step.source))
   const isRecorded = !isOffTrace() || position <= commonSteps()
   const time = isRecorded && promise().times?.[position - 1]
-  if (time) parts[0].append(`, at ${time}`)
+  if (time) parts[0].append(withUnitsAttached(`, at ${time}`))
   const lines = isRecorded && promise().lines?.[position - 1]
   if (lines) parts.push(el('code', { class: 'source' }, lines))
   if (data.tabs.length > 1) {
@@ -259,7 +258,7 @@ function networkOf(here, steps) {
   return groups.flatMap(([heading, messages]) => [el('h3', {}, heading), el('table', {}, messages.map(rowOf))])
 }
 
-/** Return a table of the values in a state, for all fields that change in some state at a node of the same role. */
+/** Return a table of the values in a state, for the fields that the promise reads or that change at a node of the same role. */
 function tableOf(here, step) {
   const varies = ({ fields, states }, field) => {
     const column = fields.indexOf(field)
@@ -268,7 +267,7 @@ function tableOf(here, step) {
   }
   return el('table', {}, data.locals.map((_, at) => partsOf(here, at).map(({ name, values }, part) => {
     const alike = data.locals.filter((_, other) => data.nodes[other]?.role === data.nodes[at]?.role)
-    const varied = [...values].filter(([field]) => alike.some((local) => varies(local, field)))
+    const varied = [...values].filter(([field]) => promise().read?.includes(field) || alike.some((local) => varies(local, field)))
     const isStopped = at < names.length && here.up[at] !== '1'
     const isNew = (field, value) => step && value !== valueIn(step.before, at, part, field)
     return [

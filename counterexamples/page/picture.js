@@ -2,6 +2,9 @@
 
 const SVG = new Set(['svg', 'g', 'path', 'rect', 'circle', 'text', 'line'])
 
+/** Return text with a no-break space between each number and its unit of time. */
+const withUnitsAttached = (text) => text.replace(/(?<=\d) (?=(?:[mµun]?s|min|h)\b)/g, '\u00a0')
+
 /** Create an element. Children are nodes or plain text, so text from a model is never parsed as markup. */
 function el(tag, attributes, ...children) {
   const made = SVG.has(tag) ? document.createElementNS('http://www.w3.org/2000/svg', tag) : document.createElement(tag)
@@ -9,9 +12,14 @@ function el(tag, attributes, ...children) {
     if (key.startsWith('on')) made.addEventListener(key.slice(2), value)
     else if (value !== undefined && value !== null && value !== false) made.setAttribute(key, value === true ? '' : value)
   }
-  made.append(...children.flat(9).filter((child) => child !== null && child !== undefined && child !== false))
+  const shown = children.flat(9).filter((child) => child !== null && child !== undefined && child !== false)
+  const isProse = !SVG.has(tag) && !['pre', 'code'].includes(tag)
+  made.append(...shown.map((child) => (isProse && typeof child === 'string' ? withUnitsAttached(child) : child)))
   return made
 }
+
+/** Return the words of a command line as elements, so that no line ends inside an option. */
+const wordsOf = (command) => command.split(' ').map((word, at) => [at > 0 && ' ', el('span', {}, word)])
 
 const $ = (id) => document.getElementById(id)
 
@@ -43,7 +51,7 @@ function shorten(words, width, size, weight) {
 
 /** Return text as one line of a width in pixels, or else as two, of which the second may be shortened. */
 function inTwoLines(text, width, size, weight) {
-  const first = text.split(' '), second = []
+  const first = withUnitsAttached(text).split(' '), second = []
   while (first.length > 1 && widthOf(first.join(' '), size, weight) > width) second.unshift(first.pop())
   // The last words say what happens, as in "never sent". Shortening them could reverse the meaning.
   while (second.length > 2 && widthOf(second.join(' '), size, weight) > width) first.push(second.shift())

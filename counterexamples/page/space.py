@@ -27,7 +27,7 @@ from everyway.counterexamples.wording.labels import (
 )
 from everyway.counterexamples.wording.requests import with_request
 from everyway.counterexamples.wording.sentences import calm, told
-from everyway.language.action import EFFECTS, Action, is_fault
+from everyway.language.action import EFFECTS, Action, Kind, is_fault
 from everyway.language.boundary import boundary_of
 from everyway.language.message import Call, Envelope
 from everyway.language.node import Node, as_declared
@@ -35,6 +35,7 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.workers import has_workers, names_workers, own_fields, view
 from everyway.language.world import World
+from everyway.support.naming import spaced
 
 ORDINARY_CHARS, MAX_LARGE_CHARS = 1_000, 500_000
 """The length of a local state's values as text that is not counted, and the limit on the excess of all states."""
@@ -272,8 +273,6 @@ class Space:
         picks = self._prober.picks(before, action) if self._prober else ()
         if not isinstance(action, Action):
             return self.actions(("step", None, told(action, picks=picks), "", int(is_fault(action)), 0))
-        # A step of the network has no mark on a lifeline, so its note is the full description.
-        note = action.note.removeprefix("timeout: ") or action.label if action.node else told(action)
         mark, source = caption(action, before, after)
         edits = () if self._read is None else describe_changes(action, before, after, self._read)
         return self.actions(
@@ -281,7 +280,7 @@ class Space:
                 action.kind.value,
                 action.node,
                 self._shorten(diagram_story(self._system, before, action, mark, picks)),
-                self._shorten(note),
+                self._shorten(_short_note(action)),
                 int(action.is_fault),
                 int(action.crashed or action.kind.effects.stops_node),
                 self._traffic(action, before, after),
@@ -292,6 +291,18 @@ class Space:
                 *([action.link] if action.link else []),
             )
         )
+
+
+def _short_note(action: Action) -> str:
+    """Return what a phone shows in place of the description of a step."""
+    if not action.node:  # a step of the network has no mark on a lifeline
+        return told(action)
+    if action.deadline is not None and action.kind is Kind.EXPIRY:
+        return f"deadline {action.deadline.name} passes"
+    note = action.note.removeprefix("timeout: ") or action.label
+    if action.kind is not Kind.TIMEOUT or not action.handler or note == spaced(action.handler):
+        return note
+    return f"timeout: {action.handler}" if note == "timeout" else f"{action.handler}: {note}"
 
 
 def _field_names(node: Node) -> list[str]:

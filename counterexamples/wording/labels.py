@@ -71,7 +71,9 @@ def dates_of(value: Any) -> tuple[str, ...]:
 def name_of_deadline(deadline: Deadline) -> str:
     """Return a deadline with its maker, e.g. "L's deadline lease", and with its reader if that is another node."""
     has_reader = deadline.reader not in ("", deadline.maker)
-    return f"{deadline.maker}'s deadline {deadline.name}" + (f" for {deadline.reader}" if has_reader else "")
+    return f"{deadline.maker}'s deadline {deadline.name}" + (
+        f", read by {deadline.reader}," if has_reader else ""
+    )
 
 
 def with_labels(action: Action) -> Action:

@@ -8,6 +8,7 @@ import itertools
 import re
 from collections.abc import Callable, Mapping, Sequence
 
+from everyway.support.duration import SPACE_BEFORE_UNIT
 from everyway.support.printable import printable, printable_lines
 
 PAD = 24.0
@@ -147,7 +148,8 @@ def wrapped(text: str, size: float, width: float, *, bold: bool = False) -> list
         return text_width(line, size, bold=bold) <= width
 
     lines: list[str] = [""]
-    for word in (piece for whole in printable_lines(text).split() for piece in pieces(whole, fits)):
+    words = re.split(f"(?!{SPACE_BEFORE_UNIT.pattern}) ", " ".join(printable_lines(text).split()))
+    for word in (piece for whole in words for piece in pieces(whole, fits)):
         longer = f"{lines[-1]} {word}".strip()
         if lines[-1] and not fits(longer):
             lines.append(word)

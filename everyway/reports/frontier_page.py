@@ -24,6 +24,7 @@ from everyway.explorer.automatic.frontier.space.axes import ANY
 from everyway.explorer.automatic.frontier.space.budgets import only
 from everyway.explorer.control.deadline import try_until
 from everyway.invariants.machinery.property import claim_of
+from everyway.support.duration import with_units_attached
 from everyway.support.naming import counted
 
 from .frontier_scope import scope_sections
@@ -55,8 +56,11 @@ _STYLE = """
   & a[aria-current] { background: var(--chosen); box-shadow: 0 0 0 3px var(--chosen); border-radius: 2px }
   & ul { list-style: none } & li { padding-block: .2rem }
   & .caveat { border-left: 3px solid var(--soft); padding-left: .6rem; margin: .5rem 0 }
-  @media (max-width: 900px) { padding-inline: 14px; & :is(th, td) { padding-left: .8rem }
-    & th:first-child { white-space: normal; overflow-wrap: break-word; min-width: 8rem; padding-right: .4rem } }
+  @media (max-width: 900px) { padding-inline: 14px; & :is(table, tbody) { display: block }
+    & tr { display: grid; grid-template-columns: repeat(auto-fill, minmax(6.5rem, 1fr)); align-items: end }
+    & tr:first-child { display: none } & :is(th, td[colspan]) { grid-column: 1 / -1 }
+    & :is(th, td) { white-space: normal; text-align: left; padding-left: 0 } & td { border: 0 }
+    & td[data-fault]::before { content: attr(data-fault); display: block; font-size: 12px; color: var(--soft) } }
 }
 .caption { max-width: 1440px; margin: 0 auto; padding: 14px 28px 0; display: flex; gap: 16px; font-size: 14px;
   justify-content: space-between; align-items: start; color: var(--soft); overflow-wrap: anywhere; outline: none;
@@ -184,11 +188,11 @@ def frontier_page(
     visited = f"{counted(frontier.checks, 'check')}, {counted(frontier.states, 'state')}"
     facts = [visited] if frontier.is_done else [visited, "a longer search covers more"]
     verdict = describe_outcome(frontier)
-    fix_tests = " and ".join(f"<code>{escaped(one)}</code>" for one in rechecks)
+    fix_tests = " and ".join(map(_command, rechecks))
     targets = runs.targets()
     links = {place: targets[index] for place, index in runs.of_cells.items() if index in targets}
     tag = "section" if targets else "main"  # the run page has its own
-    lines = [
+    top = [
         f'<{tag} class="frontier" aria-label="The result">',
         f"<h1>{escaped(headline)}</h1>",
         f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict)}</p>',
@@ -199,16 +203,23 @@ def frontier_page(
         *(f'<p class="small"><b>{label}</b> {escaped(text)}</p>' for label, text in legend(frontier).items()),
         f"<p>To test a fix: {fix_tests}</p>" if rechecks else "",
         f"</{tag}>",
-        *_run_page(runs),
+    ]
+    bottom = [
         '<section class="frontier" aria-label="All runs and the scope">',
         *_list_of_runs(runs),
         "<h2>Extent of the search</h2>",
         *_caveats(frontier),
         f'<p class="soft">{escaped(" · ".join(facts))}</p>',
-        f'<p class="soft"><code>{escaped(command)}</code></p>' if command else "",
+        f'<p class="soft">{_command(command)}</p>' if command else "",
         "</section>",
     ]
+    lines = [*map(with_units_attached, top), *_run_page(runs), *map(with_units_attached, bottom)]
     return html_page(headline, page_style() + _STYLE, "\n".join(lines), allowed=[INLINE_SCRIPTS])
+
+
+def _command(command: str) -> str:
+    """Return a command line as HTML in which no line ends inside an option."""
+    return f"<code>{' '.join(f'<span>{escaped(word)}</span>' for word in command.split(' '))}</code>"
 
 
 def _run_page(runs: Runs) -> Iterator[str]:
@@ -258,14 +269,15 @@ def _table(frontier: Frontier, links: Mapping[tuple[str, str], str]) -> Iterator
         return
     yield f'<p id="title">{escaped(title(frontier))}</p>'
     yield '<div class="table" tabindex="0"><table aria-labelledby="title"><tr><th scope="col">promise</th>'
-    yield from (f'<th scope="col">{" ".join(heading(kind)).strip()}</th>' for kind in kinds)
+    headings = {kind: " ".join(heading(kind)).strip() for kind in kinds}
+    yield from (f'<th scope="col">{headings[kind]}</th>' for kind in kinds)
     yield "</tr>"
     for standing in standings:
         yield f'<tr><th scope="row">{_label(frontier, standing)}</th>'
         for kind in kinds:
             known = cell(standing, kind)
             text = _link(known.text, links.get((standing.property.name, kind)))
-            yield f'<td class="{_CLASSES[known.kind]}">{text}</td>'
+            yield f'<td data-fault="{headings[kind]}" class="{_CLASSES[known.kind]}">{text}</td>'
         yield "</tr>"
         for note, tone in footnotes(standing, kinds):
             yield f'<tr><td colspan="{len(kinds) + 1}" class="{_CLASSES[tone]}"><span>{escaped(note)}</span></td></tr>'

@@ -4,6 +4,7 @@ Before revision 7, late timeouts never fired together, which is now called stagg
 """
 
 import logging
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -47,12 +48,15 @@ def with_stored_timeouts(
 def in_present_terms(stored: Mapping[str, Any], revision: int, system: object) -> Mapping[str, Any]:
     """Return a stored check in its JSON form. Former late timeouts count as staggered, if ``system`` can tell.
 
-    A variant of ``acid`` had a second name up to release 0.17.
+    A variant of ``acid`` had a second name up to release 0.17, and a duration of zero was "0 ms" up to 0.19.
     """
     if stored["model"]["title"] == "acid (no-time-out)":
         model = {**stored["model"], "title": "acid (no-timeout)", "variant": "no-timeout"}
         stored = {**stored, "class": "NoTimeOut", "model": model}
     bounds = stored["bounds"] or {}
+    if timing := bounds.get("timing"):
+        bounds = {**bounds, "timing": re.sub(r"(?<= )0 ms\b", "0 s", timing)}
+        stored = {**stored, "bounds": bounds}
     is_former = revision < FIRST_SIMULTANEOUS_REVISION and bounds.get("timeouts") == Timeouts.LATE.value
     can_tell = isinstance(system, System) and (
         system.timeouts is Timeouts.STAGGERED or system.has_simultaneous_timeouts

@@ -142,7 +142,8 @@ def test_the_page_has_the_table_above_the_run_page(everyway, transfer, tmp_path)
     assert "frontier.html: open it in a browser" in " ".join(result.stdout.split())
     written = page.read_text(encoding="utf-8")
     table, _ = written.split('<nav id="promises"')
-    assert '✗ no money from nowhere</th>\n<td class="">any</td>\n<td class="bad"><a href="#' in table
+    cells = '<td data-fault="loss" class="">any</td>\n<td data-fault="duplicate" class="bad"><a href="#'
+    assert f"✗ no money from nowhere</th>\n{cells}" in table
 
 
 def test_json_also_has_the_base_check(everyway, transfer):

@@ -22,6 +22,7 @@ from everyway import (
     suspect,
     timeout,
 )
+from everyway.counterexamples.drawing.annotations import step_notes
 from everyway.counterexamples.drawing.layout import format_times
 from everyway.counterexamples.explaining.explanation import summarize_cause
 from everyway.counterexamples.replaying.replay import replayed, schedule_of
@@ -129,6 +130,13 @@ def test_the_first_of_many_equal_losses_stands_for_all():
     ]
 
 
+def test_a_few_equal_losses_are_all_marked():
+    trace = trace_of(EVICTION, evicted, losses=5, timing=Timing(timeouts={"evict": "6s"}))
+    assert len(trace.root_causes) == 1
+    assert sorted(step_notes(trace)) == list(trace.marked)
+    assert trace.marked == (*(step.number for step in trace.steps if step.is_fault), len(trace.steps))
+
+
 def test_a_fault_without_which_the_timer_fires_too_is_not_marked():
     model = model_of(worker=Worker(), master=Master(), bystander=Worker())
     report = one_search(model, evicted, deadlock=False, crashes="1:worker", pauses="1:bystander")
@@ -143,9 +151,9 @@ def test_a_fault_without_which_the_timer_fires_too_is_not_marked():
     assert causes_of(longer) == ["the crash of worker, which lets evict of master fire"]
 
 
-def test_a_crash_is_named_with_the_long_timer_that_it_outlasts():
+def test_a_crash_is_named_with_a_timer_that_needs_it_and_not_with_a_longer_one():
     trace = trace_of(Payment(), "charged once", crashes="1:client", restarts=1)
-    assert causes_of(trace) == ["the crash of client, during which forget_key of provider fires"]
+    assert causes_of(trace) == ["the crash of client, which lets retry of client fire"]
 
 
 class Acquire(Message): ...
@@ -190,12 +198,13 @@ def late(world):
     return world["store"].is_late
 
 
-def test_a_pause_that_interrupts_a_timeout_is_named_with_the_deadline_that_it_outlasts():
+def test_a_pause_that_interrupts_a_timeout_is_a_cause():
     model = model_of(writer=Writer(), store=Store())
     report = one_search(model, late, deadlock=False, pauses="1:writer")
     trace = report.trace(report.verdicts[0])
     assert [step.kind for step in trace.steps if step.paused] == [Kind.TIMEOUT]
-    assert causes_of(trace) == ["the pause of writer, during which store's deadline lease passes"]
+    assert causes_of(trace) == ["the pause of writer"]
+    assert [heading for heading, _ in summarize_cause(trace)] == ["caused by"]
     assert "store's deadline lease passes (set at 0 s)" in [step.description for step in trace.steps]
 
 
@@ -207,6 +216,22 @@ class Asker(Node):
     def ask(self):
         if not self.has_asked:
             return self.become(has_asked=True).send("store", Acquire())
+
+
+@frozen
+class Shelf(Node):
+    is_held: bool = durable(False)
+    was_held: bool = durable(False)
+    is_late: bool = durable(False)
+
+    @on(Acquire)
+    def grant(self):
+        return LATER if self.is_held else self.become(is_held=True, was_held=True, is_late=self.was_held)
+
+    @timeout(after="30s", since="is_held")
+    def release(self):
+        if self.is_held:
+            return self.become(is_held=False)
 
 
 def test_a_deferred_message_is_said_to_wait_at_its_receiver():
@@ -225,6 +250,19 @@ def test_a_message_that_is_still_deferred_at_the_end_is_said_to_wait():
     assert [step.remark for step in trace.steps if step.sent] == [
         " (acquire waits at store, which defers it)"
     ]
+
+
+def test_a_deferred_duplicate_is_said_to_wait():
+    trace = trace_of(model_of(asker=Asker(), store=Shelf()), late, duplicates=1)
+    remarks = [step.remark for step in trace.steps if step.is_fault]
+    assert remarks == [f" (the copy waits at store, which defers it until step {len(trace.steps)})"]
+    assert [heading for heading, _ in summarize_cause(trace)] == ["caused by"]
+
+
+def test_a_message_that_arrives_after_a_partition_is_said_to_be_held_up():
+    trace = trace_of(model_of(writer=Writer(), store=Store()), late, partitions=1)
+    remarks = [step.remark for step in trace.steps if step.remark]
+    assert remarks == [f" (write is held up by the partition until step {len(trace.steps)})"]
 
 
 def test_a_message_to_a_paused_node_gets_no_remark():

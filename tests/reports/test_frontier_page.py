@@ -159,7 +159,11 @@ def test_the_window_scrolls_to_the_selected_step_and_to_the_explanation(page):
 def test_a_phone_shows_the_last_lines_and_keeps_the_names_of_the_promises(page):
     with Browser(390, 844) as phone:
         phone.open(page)
-        phone("document.querySelector('.table').scrollLeft = 1000")
+        assert (
+            phone("{ const table = document.querySelector('.table'); table.scrollWidth - table.clientWidth }")
+            == 0
+        )
+        assert phone("getComputedStyle(document.querySelector('.table td'), '::before').content") == '"loss"'
         assert phone.is_in_view("th[scope=row]")
         phone("scrollTo(0, document.body.scrollHeight)")
         assert phone.is_in_view(".frontier:last-of-type > p:last-child")

@@ -330,7 +330,7 @@ def test_a_run_shows_when_each_deadline_was_made_and_when_it_passes():
         "token exp=11 s (exp from 6 s)",
     ]
     assert trace.messages[0].label == "token exp=7 s (exp from 2 s)"
-    assert trace.steps[-2].description == "I's deadline exp for G passes (set at 2 s)"
+    assert trace.steps[-2].description == "I's deadline exp, read by G, passes (set at 2 s)"
     assert spell(trace.steps[-2].action) == "the deadline exp of I for G passes"
 
 
