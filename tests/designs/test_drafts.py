@@ -90,15 +90,6 @@ def test_plain_check_shows_the_bug_or_states_its_bound(name, version):
         assert report["verdict"].startswith(("No bug found", "Known limit"))
 
 
-@pytest.fixture(autouse=True)
-def _without_slow_heartbeats(request, monkeypatch):
-    """The monitor of ``grace_period`` does not await the worker, so a slow heartbeat breaks its right version too."""
-    if "grace_period" in request.node.name:
-        monkeypatch.setattr(
-            "everyway.explorer.conclusion.slow_choices.required_choices", lambda _: frozenset()
-        )
-
-
 @pytest.mark.parametrize(("name", "version"), cases(DRAFTS.keys() - {"replay_window"}))
 def test_a_single_check_with_a_bound_gives_the_known_verdict(name, version):
     draft = DRAFTS[name]

@@ -2,14 +2,15 @@
 
 from attrs import frozen
 
-from everyway import Message, Node, Protocol, always, assume, choice, durable, on, timeout
+from everyway import Envelope, Message, Node, Protocol, always, assume, durable, on, timeout
 
 
 class Beat(Message):
     number: int
 
 
-class Ack(Message): ...
+class Ack(Message):
+    number: int
 
 
 class Evict(Message): ...
@@ -17,18 +18,13 @@ class Evict(Message): ...
 
 @frozen
 class Worker(Node):
-    number: int = durable(0)
-    is_waiting: bool = durable(False)
+    number: int = durable(1)
     is_evicted: bool = durable(False)
 
-    @choice
-    def beat(self):
-        if not self.is_waiting:
-            return self.become(number=self.number + 1, is_waiting=True).send("monitor", Beat(self.number + 1))
-
     @on(Ack)
-    def go_on(self):
-        return self.become(is_waiting=False)
+    def beat(self, ack):
+        if ack.number == self.number:
+            return self.become(number=self.number + 1).send("monitor", Beat(self.number + 1))
 
     @on(Evict)
     def leave(self):
@@ -44,7 +40,7 @@ class Monitor(Node):
     @on(Beat)
     def note(self, beat):
         step = self.become(last=beat.number)
-        return step.send("worker", Ack()) if self.acknowledges else step
+        return step.send("worker", Ack(beat.number)) if self.acknowledges else step
 
     @timeout(awaiting="id")
     def decide(self):
@@ -64,6 +60,9 @@ class Right(Protocol):
 
     def nodes(self):
         return {"worker": Worker(), "monitor": Monitor(self.acknowledges)}
+
+    def in_flight(self):
+        return [Envelope("worker", "monitor", Beat(1))]
 
     def promises(self):
         return [healthy_worker_stays]
