@@ -229,20 +229,22 @@ def test_a_killed_search_can_be_resumed(everyway, tmp_path):
 @pytest.mark.slow
 def test_a_module_that_the_model_imports_counts_as_its_source(everyway, counting, monkeypatch):
     monkeypatch.chdir(counting.parent)
-    package = counting.parent / "small"
+    package = counting.parent / "widths"
     package.mkdir()
     (package / "__init__.py").write_text("")
     (package / "steps.py").write_text("from .sizes import WIDTH\n\ndef width():\n    return WIDTH\n")
     (package / "sizes.py").write_text("WIDTH = 1\n")
     source = counting.read_text().replace("self.count + 1", "self.count + width()")
-    counting.write_text(source.replace("return self", "from small.steps import width\n\n        return self"))
+    counting.write_text(
+        source.replace("return self", "from widths.steps import width\n\n        return self")
+    )
     stopped = run(package.parent, "-m", "everyway", "check", counting, STATES, 50, "--checkpoint", "kept")
     assert stopped.returncode == 3, stopped.stderr
     # Python reuses the bytecode of a file that has kept its size and the second of its last change.
     (package / "sizes.py").write_text("WIDTH = 20\n")
     refused = everyway.complaint("resume", "kept", counting)
     assert "the model has changed since" in refused
-    assert "(small/sizes.py)" in refused
+    assert "(widths/sizes.py)" in refused
     (package / "sizes.py").write_text("WIDTH = 1\n")
     assert everyway("resume", "kept", counting, STATES, 60).exit_code == 3
 
